@@ -95,7 +95,7 @@ def _measured(run: Path) -> dict[str, float]:
         sampled = [r for r in records if r["generated_tokens"] and r["tokens_per_second"]]
         tokens = sum(r["generated_tokens"] for r in sampled)
         seconds = sum(r["generated_tokens"] / r["tokens_per_second"] for r in sampled)
-        samples = sum(r["selection"]["samples"] for r in sampled)
+        samples = sum(r["selection"]["samples"] + r["selection"].get("repairs", 0) for r in sampled)
         trained = sum(r["training"]["trained_tokens"] for r in records)
         training = sum(r["training"]["seconds"] for r in records)
         return {
@@ -127,7 +127,7 @@ def stages_of(
     """The stages of `halo-forge pipeline`, each of which is also a command. Raises InputError for
     problems or rows that cannot be read."""
     raft, tuned, epochs = settings.raft, settings.sft, settings.train.epochs
-    samples_each = with_protocol(settings).benchmark.samples
+    samples_each = with_protocol(settings).benchmark.samples * settings.benchmark.attempts
     measured = len(problems_to_measure(settings).problems) * samples_each
     rows = len(
         read_sft(tuned.data, settings.language, settings.system, tuned.difficulty, tuned.limit)
@@ -135,8 +135,9 @@ def stages_of(
     samples = cycle_samples(settings)
     if raft.budget:
         samples = int(min(samples, read_budget(raft.budget)[0] / rates.answer_tokens))
-    each = ceil(raft.samples_per_prompt * raft.keep_top_percent)
-    kept: float = samples // raft.samples_per_prompt * min(each, raft.max_per_problem or each)
+    answers = raft.samples_per_prompt * raft.attempts
+    each = ceil(answers * raft.keep_top_percent)
+    kept: float = samples // answers * min(each, raft.max_per_problem or each)
     kept = min(kept, raft.max_train_samples or kept)
     if rates.kept is not None:
         kept = min(kept, samples * rates.kept)
@@ -161,9 +162,9 @@ def stages_of(
 
 
 def cycle_samples(settings: Settings) -> int:
-    """Samples of a RAFT cycle."""
+    """Samples of a RAFT cycle where every attempt is needed."""
     problems = choose_problems(settings.raft, settings.language).problems
-    return len(problems) * settings.raft.samples_per_prompt
+    return len(problems) * settings.raft.samples_per_prompt * settings.raft.attempts
 
 
 def _hours(work: float, rate: float | None, workers: float) -> float | None:

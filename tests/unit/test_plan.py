@@ -262,6 +262,14 @@ def test_hours_are_work_by_rate():
     assert [stage.hours for stage in unknown] == [None] * 3
 
 
+def test_every_attempt_is_counted():
+    few = *ONE_GPU, "raft.limit=10", "benchmark.limit=5", "raft.epochs=1", "raft.max_per_problem=6"
+    chosen = settings(*few, "raft.attempts=3", "benchmark.attempts=2")
+    rates = Rates(engine=1000, trainer=500, programs=5, answer_tokens=100)
+    benchmark, _, cycle = stages_of(chosen, place(Cluster(24, 1, 24), 1), 24, rates)
+    assert (benchmark.samples, cycle.samples, cycle.trained_tokens) == (100, 240, 10 * 6 * 100)
+
+
 def measured_run(folder):
     record = {
         "generated_tokens": 30_000,
