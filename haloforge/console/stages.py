@@ -57,9 +57,11 @@ class Stage:
             self._print(self._line(text))
 
     def already(self, count: int, fact: str = "resumed") -> None:
-        """Counts `count` units that were done before the run was resumed."""
+        """Counts `count` units that were done before the run was resumed. The rate begins with the
+        next one, or it would count the wait for that."""
         self.resumed = True
-        self.advance(count, fact)
+        self.done += count
+        self.fact = fact
 
     def rate(self, now: float) -> float:
         """Units a second over the last two minutes; 0 if unknown. `now` is a time.monotonic()."""

@@ -194,7 +194,8 @@ class Tally:
         if verdict["outcome"] == Outcome.INFRA_ERROR:
             self._report.failed(verdict["diagnostics"], sample["sample_id"])
         self._good += verdict["outcome"] == Outcome.PASSED if self._tested else verdict["compiled"]
-        self._stage.advance(1, f"{self._good} {'passed' if self._tested else 'compile'}")
+        since = " since it resumed" if self._stage.resumed else ""
+        self._stage.advance(1, f"{self._good} {'passed' if self._tested else 'compile'}{since}")
 
 
 def cause_of(error: BaseException, title: str) -> HaloforgeError:

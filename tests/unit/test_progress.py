@@ -42,11 +42,15 @@ def test_plain_lines_now_and_then_and_at_the_end(clock, capsys):
 
 def test_what_was_done_before_is_no_part_of_the_rate(clock, capsys):
     with Report().stage("verify", 1000, "samples") as stage:
-        stage.already(900)
-        for _ in range(15):
+        stage.already(899)
+        clock.now += 60  # until the first answer comes
+        for _ in range(16):
             clock.now += 1
             stage.advance()
-    assert "915/1000 samples, 1 samples/s, 1 min 25 s left" in capsys.readouterr().err
+    assert capsys.readouterr().err.splitlines()[:2] == [
+        "verify: 900/1000 samples, 1 min 1 s so far",
+        "verify: 915/1000 samples, 1 samples/s, 1 min 25 s left",
+    ]
 
 
 def test_plain_lines_of_phases_and_their_results(clock, capsys):
