@@ -1,5 +1,6 @@
 """Each objective does as its paper and TRL have it, on the same tokens and log-probabilities."""
 
+from collections import defaultdict
 from types import SimpleNamespace
 
 import numpy as np
@@ -75,19 +76,29 @@ def alone(model, samples, temperature):
 
 
 def by_trl(name, p, o, mask, advantages, correction):
-    """`_compute_loss` of huggingface/trl: trl/trainer/grpo_trainer.py with loss types "grpo" and
-    "dr_grpo", trl/trainer/rloo_trainer.py. All are [answers, tokens], but the advantages."""
-    change = p - o
-    if name == "rloo":
-        change = (change * mask).sum(1, keepdim=True)
-    ratio, advantages = change.exp(), advantages[:, None]
-    loss = -torch.min(ratio * advantages, ratio.clamp(1 - 0.2, 1 + 0.2) * advantages)
-    if name == "rloo":
-        return loss.mean()
-    loss = loss * correction * mask
-    if name == "dr-grpo":
-        return loss.sum() / (len(loss) * MAX_TOKENS)
-    return (loss.sum(-1) / mask.sum(-1)).mean()
+    """The loss by the code of TRL's trainers, in a stand-in that has their default settings and the
+    log-probabilities `p`. All are [answers, tokens], but the advantages."""
+    from trl import GRPOConfig, GRPOTrainer, RLOOTrainer
+
+    trainer = SimpleNamespace(**vars(GRPOConfig))
+    vars(trainer).update(
+        loss_type=name.replace("-", "_"),
+        epsilon_low=GRPOConfig.epsilon,
+        epsilon_high=GRPOConfig.epsilon,
+        max_completion_length=MAX_TOKENS,
+        use_vllm=True,
+        args=GRPOConfig,
+        aux_loss_enabled=False,
+        model=SimpleNamespace(training=False),
+        accelerator=SimpleNamespace(gather=lambda x: x, reduce=lambda x, reduction: x),
+        _entropy_bonus_enabled=False,
+        _metrics={"eval": defaultdict(list)},
+        _get_per_token_logps_and_entropies=lambda *_, **__: (p, torch.zeros_like(p), None),
+    )
+    inputs = dict.fromkeys(["prompt_ids", "prompt_mask", "completion_ids", "completion_mask"], mask)
+    inputs |= {"advantages": advantages, "importance_sampling_ratio": correction}
+    inputs |= {"old_per_token_logps": o, "old_logps": o.sum(1)}
+    return (RLOOTrainer if name == "rloo" else GRPOTrainer)._compute_loss(trainer, None, inputs)
 
 
 @pytest.mark.parametrize("name", ["grpo", "dr-grpo", "rloo"])
