@@ -268,7 +268,7 @@ def repaired(
         return None
     groups = [each.group for each in counts]
     right = [(each.repaired or 0) / each.n for each in counts]
-    samples, independent = _resampled(counts)
+    samples, independent = resampled_at_equal_tokens(counts)
     found = resampled = difference = None
     if independent:
         found, gains = samples, np.subtract(right, independent).tolist()
@@ -283,7 +283,7 @@ def repaired(
     )
 
 
-def _resampled(problems: Sequence[ProblemCounts]) -> tuple[float, list[float]]:
+def resampled_at_equal_tokens(problems: Sequence[ProblemCounts]) -> tuple[float, list[float]]:
     """How many independent samples take as many tokens as the attempts, where none follows a right
     one; and the chance of each problem that one is right, empty if that takes more samples."""
     left = sum((each.tokens + each.repair_tokens) / each.n for each in problems)
