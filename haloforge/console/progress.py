@@ -111,7 +111,10 @@ class Report:
                     self.reused()
 
     def result(self, text: str) -> None:
-        """Sets the result, in a few words, of the running stage, or else of the last one."""
+        """Sets the result, in a few words, of the running stage, or else of the last one. What
+        runs `aside` has none."""
+        if self._aside == threading.get_ident():
+            return
         node = self._tree.current
         if node is not self._tree.root:
             node.result = text

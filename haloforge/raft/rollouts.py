@@ -22,6 +22,8 @@ from haloforge.runtime.session import Session
 from haloforge.schema import Problem, digest
 from haloforge.store.clock import StageTimer
 from haloforge.store.layout import SECONDS
+from haloforge.store.repairs import later_attempts
+from haloforge.store.shards import generated_tokens
 
 _ENDS_S, _ATTEMPTS = 10.0, 3  # of a thread that is interrupted
 
@@ -91,6 +93,9 @@ class Rollouts:
             drawn = sizes(folder, len(problems), rules)
             parts = ", ".join("{samples} to {problems:,} problems".format(**each) for each in drawn)
             self.session.report.say(f"{title}: {len(drawn)} rounds of answers: {parts}")
+        if rules.adaptive or rules.attempts > 1:  # or the last draw's passes would stand for all
+            tokens = sum(map(generated_tokens, (folder, *later_attempts(folder))))
+            self.session.report.result(f"{tokens:,} tokens drawn")
         if left_of(budget, folder).used_up:
             self.session.report.say(
                 f"{title}: raft.budget={budget} is used up; it trains on what is there"

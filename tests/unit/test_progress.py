@@ -53,6 +53,15 @@ def test_what_was_done_before_is_no_part_of_the_rate(clock, capsys):
     ]
 
 
+def test_what_runs_aside_leaves_the_result_alone(clock, capsys):
+    report = Report()
+    with report.under_way("train"):
+        report.result("loss 0.1")
+        with report.aside():
+            report.result("9 tokens drawn")
+    assert capsys.readouterr().err == "train: took 0.0 s, loss 0.1\n"
+
+
 def test_plain_lines_of_phases_and_their_results(clock, capsys):
     report = Report()
     with report.open(), report.under_way("raft"):

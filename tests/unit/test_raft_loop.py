@@ -90,6 +90,7 @@ def test_rounds_are_the_same_after_a_stop(begun, samples, capsys):
     told = said(capsys)
     assert "raft: a cycle generates at most 8,192 tokens (8 answers of 1,024)" in told
     assert "3 rounds of answers: 2 to 2 problems, 2 to 1 problems, 2 to 1 problems" in told
+    assert f"{run.records[0]['generated_tokens']} tokens drawn" in told, "of all rounds"
     sizes = [(each["problems"], each["samples"]) for each in run.records[0]["rounds"]]
     assert sizes == [(2, 2), (1, 2), (1, 2)]
     rates = map(json.loads, (run.output / "pass_rates.jsonl").read_text().splitlines())
