@@ -132,9 +132,10 @@ def as_begun(settings: Settings, output: Path) -> Settings:
 
 
 def _headline(result: Result) -> str:
-    """pass@1, or else the compile rate."""
+    """pass@1, or else the compile rate; and what repairs make of it."""
     names = (name for name in ("pass@1", "compile_rate") if name in result.measures)
-    return next((f"{name} {result.measures[name]}" for name in names), "nothing measured")
+    first = next((f"{name} {result.measures[name]}" for name in names), "nothing measured")
+    return f"{first} at first, repaired {result.repairs.repaired}" if result.repairs else first
 
 
 def benchmark_all(

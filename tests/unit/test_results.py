@@ -334,3 +334,4 @@ def test_a_finished_benchmark_takes_later_attempts(tmp_path, sampling, monkeypat
     assert (found.measures, found.samples_digest) == (before.measures, before.samples_digest)
     assert found.repairs is not None and found.repairs.repaired.mean == 1
     assert read_result(output) == found
+    assert f"{before.measures['pass@1']} at first, repaired 100.0%" in measure._headline(found)
