@@ -20,7 +20,7 @@ import click
 
 from haloforge.benchmark.measure import benchmark
 from haloforge.benchmark.passk import pass_at_k
-from haloforge.benchmark.results import RESULTS, read_result, resampled_at_equal_tokens
+from haloforge.benchmark.results import resampled_at_equal_tokens
 from haloforge.cli.options import integers, set_option
 from haloforge.cli.render.tables import estimates_table
 from haloforge.config import load_settings
@@ -43,10 +43,9 @@ def settings_for(config, seed, assignments, variant):
 
 def measured(settings, output):
     """Results by the names of `settings`: START, then the variants."""
-    clock, folders = StageTimer(output / SECONDS), output / "benchmark"
-    left = [name for name in settings if not (folders / name / RESULTS).exists()]
+    clock, results = StageTimer(output / SECONDS), {}
     # A session divides the cores once, and raft.overlap has a say in that.
-    for _, (first, *others) in groupby(left, lambda name: settings[name].raft.overlap):
+    for _, (first, *others) in groupby(settings, lambda name: settings[name].raft.overlap):
         with Session(settings[first]) as session:
             base, session.settings = session.policy(None), settings[START]
             start = sft(session, base, output / START)
@@ -55,8 +54,8 @@ def measured(settings, output):
                 session.engines(start)  # their start is no part of a variant's seconds
                 if name != START:
                     last = clock.time(name, partial(raft, session, start, output / name))
-                benchmark(session, last, folders / name)
-    return {name: read_result(folders / name) for name in settings}
+                results[name] = benchmark(session, last, output / "benchmark" / name)
+    return results
 
 
 def cost(output, variant):
