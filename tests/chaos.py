@@ -6,8 +6,8 @@ outside all the while and notes each sample that is committed, so that what is c
 changed or lost shows.
 
 `python -m tests.chaos [RUNS]` (`make chaos`) kills each part of one run, then of RUNS others (20) a
-random part at a random moment. It exits with 1 where a run does not end with the right set, which
-`tests/right_set.py` works out.
+random part at a random moment; half of those have `raft.overlap`. It exits with 1 where a run does
+not end with the right set, which `tests/right_set.py` works out.
 """
 
 import json
@@ -27,8 +27,10 @@ import pyarrow.parquet as pq
 import yaml
 from ray.cluster_utils import Cluster
 
+from haloforge.model.adapter import read_info
 from haloforge.schema import digest, sample_id
 from tests import right_set
+from tests.isolation import isolated
 from tests.ledger import Ledger, attempts, committed, manifests
 from tests.processes import family, living, wait_until
 from tests.runs import jsonl
@@ -73,9 +75,9 @@ class Chaos:
     """One run in the folder `folder`, on the tiny model `model`, by the engine of this name; its
     output is `run` where that is given, or an address in object storage, `output`."""
 
-    def __init__(self, folder, model, engine, run=None, output=""):
+    def __init__(self, folder, model, engine, run=None, output="", overlap=False):
         folder.mkdir(parents=True)
-        self.run = run or folder / "run"
+        self.run, self.overlap = run or folder / "run", overlap
         (folder / "by_text.py").write_text(right_set.VERIFIER)
         problems = [
             {"problem_id": f"p{n}", "prompt": f"Say {n}.", "language": right_set.LANGUAGE}
@@ -91,7 +93,7 @@ class Chaos:
             "verify": {"verifier": f"{folder / 'by_text.py'}:ByText", "actors": 2},
             "train": {"epochs": 3, "batch_size": 4, "max_length": 512, "save_steps": 5},
             "raft": {"prompts": str(source), "cycles": CYCLES, "samples_per_prompt": SAMPLES}
-            | {"adaptive": True, "attempts": 2}
+            | {"adaptive": True, "attempts": 2, "overlap": overlap}
             | {**right_set.RULES, "output": output or str(self.run)},
         }
         self.config = folder / "raft.yaml"
@@ -153,12 +155,14 @@ class Chaos:
         part of its samples, or of its steps, is there, and then within `within_s` seconds, or a
         fifth of that where it trains. Commits come every ten seconds. A node is removed only while
         it holds a process of the run. Where a part has nothing to lose, nothing is killed, and all
-        counts as done."""
+        counts as done. With `raft.overlap` the cycle is that whose stage runs beside another."""
         driver = self.drivers[-1]
         drawing = part in ("engine", "proxy")  # which idle once a round is drawn
         stages = {part: ["training"] for part in ("trainer", "progress")}
         stages["driver"] = ["sampling", "training"]
         stage = draw.choice(stages.get(part, ["sampling"]))
+        if self.overlap:
+            cycle = 1 if stage == "training" else 2
         share = draw.uniform(0, LATEST_DRAWING if drawing else LATEST)
         before, _ = self.done(cycle, stage)  # something has to come since the last kill
 
@@ -204,12 +208,13 @@ class Chaos:
 
     def check(self, ledger):
         """The run has the right set: each sample once and as it was first seen, each cycle trained
-        on exactly those that it must and as they are committed, and each cycle's adapter and
-        steps."""
+        on exactly those that it must and as they are committed, drawn by the one policy that its
+        adapter names, and each cycle's adapter and steps."""
         assert ledger.faults == [], f"commits: {ledger.faults}"
         other = ledger.seen.keys() ^ self.expected()
         assert not other, f"there and should not be, or the other way round: {sorted(other)}"
         assert set(ledger.lines().values()) == {1}, "a sample was committed again"
+        samplers = set()
         for cycle in range(1, CYCLES + 1):
             stored = [json.loads(text) for _, rows in committed(self.run, cycle) for text in rows]
             trained = pq.read_table(self.run / f"cycle_{cycle}" / "trained.parquet").to_pylist()
@@ -218,8 +223,12 @@ class Chaos:
             assert len(trained) > 20, f"cycle {cycle}: only {len(trained)} are good enough"
             adapter = self.run / f"cycle_{cycle}_final"
             assert (adapter / "adapter_model.safetensors").is_file(), f"no {adapter}"
+            drew = {sample["policy"] for sample, _ in stored}
+            assert drew == {read_info(adapter).training["sampled_by"]}, f"cycle {cycle}: by {drew}"
+            samplers |= drew
             steps = [json.loads(line)["step"] for line in (adapter / "metrics.jsonl").open()]
             assert steps == list(range(1, len(steps) + 1)), f"cycle {cycle}: steps {steps}"
+        assert len(samplers) == CYCLES - self.overlap, f"sampled by {samplers}"
         statistics = json.loads((self.run / "raft_statistics.json").read_text())
         cycles = [entry["cycle"] for entry in statistics]
         assert cycles == list(range(1, CYCLES + 1)), f"statistics of cycles {cycles}"
@@ -305,12 +314,12 @@ def main(runs=20, seed=0):
             if not cluster.worker_nodes:
                 cluster.add_node(num_cpus=2)
         while number < runs:
-            engine = ("vllm", "transformers")[number % 2]
+            engine, overlap = ("vllm", "transformers")[number % 2], number % 4 < 2
             part, cycle = draw.choice(PARTS), draw.randint(1, CYCLES)
             began = time.monotonic()
             place = Path(tempfile.mkdtemp(dir=folder))
-            chaos = Chaos(place / "killed", model, engine)
-            told = f"run {number + 1}: {engine}, {part} in cycle {cycle}"
+            chaos = Chaos(place / "killed", model, engine, overlap=overlap)
+            told = f"run {number + 1}: {engine}{' with overlap' * overlap}, {part}"
             try:
                 with Ledger(chaos.run, place / "ledger.jsonl") as ledger:
                     chaos.start(cluster.address)
@@ -326,11 +335,11 @@ def main(runs=20, seed=0):
                     cluster.add_node(num_cpus=2)
             else:
                 seconds = time.monotonic() - began
-                at = f"at {found.done} of {found.total} {found.stage}"
+                at = f"in cycle {found.cycle} at {found.done} of {found.total} {found.stage}"
                 at += f" with {' and '.join(found.held)} on it" if found.held else ""
                 how = f"run again {again} times" if again else "went on by itself"
                 late = "" if found.done < found.total else "; nothing was at work, another is drawn"
-                print(f"{told}, {at}: {how}, right set, {seconds:.0f} s{late}", flush=True)
+                print(f"{told} {at}: {how}, right set, {seconds:.0f} s{late}", flush=True)
                 if late:
                     continue
             number += 1
@@ -339,4 +348,5 @@ def main(runs=20, seed=0):
 
 
 if __name__ == "__main__":
-    main(*map(int, sys.argv[1:]))
+    with isolated():
+        main(*map(int, sys.argv[1:]))
