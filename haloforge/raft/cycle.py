@@ -167,9 +167,10 @@ class _Run(Rollouts):
                 f"{', '.join(map(str, selection.earlier.unreadable))}: it cannot be read"
             )
         self.session.report.result(f"{selection.kept} kept")
-        difficulty.record_rates(
+        rates = difficulty.record_rates(
             self.output, cycle, self.problems, selection.judged, selection.solved, policy.digest
         )
+        self.rates.add(cycle, rates)
         self.session.observer.selected(counts, asdict(selection.health))
         for line in self.warnings(selection, cycle):
             self.session.report.warn(f"raft cycle {cycle}: warning: {line}")

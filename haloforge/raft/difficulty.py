@@ -5,8 +5,9 @@ are solved always or never teach nothing (Yu et al., arXiv 2503.14476, leave the
 """
 
 import hashlib
+import json
 import shutil
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import asdict, replace
 from itertools import chain
@@ -20,6 +21,7 @@ from haloforge.config.raft import RaftSettings
 from haloforge.errors import HaloforgeError, InfraError, InputError
 from haloforge.files.jsonl import first_fault, read_jsonl, write_jsonl
 from haloforge.schema import Problem
+from haloforge.store.atomic import replacing
 from haloforge.store.remote import saved
 from haloforge.store.storage import local_path
 from haloforge.tasks.problems import prompts_digest
@@ -145,24 +147,53 @@ def record_rates(
     judged: Iterable[int],
     solved: Iterable[int],
     policy: str,
-) -> None:
-    """Writes the pass rates of a cycle to the run's file, replacing any of the same cycle.
+) -> list[PassRate]:
+    """Writes the pass rates of a cycle to the run's file, replacing any of the same cycle, and
+    returns them.
 
     `judged` and `solved` count the samples of each of `problems`; one without any gets no row.
     """
-    rates = (
+    rates = [
         PassRate(
             problem.problem_id, prompts_digest([problem]), cycle, int(samples), int(right), policy
         )
         for problem, samples, right in zip(problems, judged, solved, strict=True)
         if samples
-    )
-    _rewrite(run, lambda rate: rate.cycle != cycle, rates)
+    ]
+    path, mark = run / PASS_RATES, f'"cycle": {cycle},'.encode()  # in a string quotes are escaped
+    run.mkdir(parents=True, exist_ok=True)
+    with replacing(path) as file:
+        if path.is_file():
+            with path.open("rb") as earlier:  # not parsed: they grow with every cycle
+                file.writelines(line.rstrip() + b"\n" for line in earlier if mark not in line)
+        file.writelines(f"{json.dumps(asdict(r), ensure_ascii=False)}\n".encode() for r in rates)
+    saved(path)
+    return rates
+
+
+class LatestRates:
+    """`latest_rates` of a run from cycle to cycle, for which its file is read once."""
+
+    def __init__(self) -> None:
+        self._cycle, self._rates = 0, dict[str, PassRate]()
+
+    def before(self, run: Path, cycle: int) -> Mapping[str, PassRate]:
+        if cycle != self._cycle:
+            self._cycle, self._rates = cycle, latest_rates(run, cycle)
+        return self._rates
+
+    def add(self, cycle: int, rates: Iterable[PassRate]) -> None:
+        """Takes in what was recorded of `cycle`."""
+        if cycle == self._cycle:
+            self._rates.update((rate.problem_id, rate) for rate in rates)
+            self._cycle += 1
 
 
 def record_history(run: Path, history: History) -> None:
     """Copies an earlier run's pass rates to the run's file."""
-    _rewrite(run, lambda rate: rate.cycle > 0, history.rates)
+    own = (rate for rate in _recorded(run) if rate.cycle > 0)
+    write_jsonl(run / PASS_RATES, map(asdict, chain(own, history.rates)))
+    saved(run / PASS_RATES)
 
 
 def repair_rates(run: Path) -> int:
@@ -184,11 +215,6 @@ def repair_rates(run: Path) -> int:
         write_jsonl(path, map(asdict, rates))
         saved(path)
     return len(lines) - len(rates)
-
-
-def _rewrite(run: Path, kept: Callable[[PassRate], bool], rates: Iterable[PassRate]) -> None:
-    write_jsonl(run / PASS_RATES, map(asdict, chain(filter(kept, _recorded(run)), rates)))
-    saved(run / PASS_RATES)
 
 
 def _recorded(run: Path) -> Iterator[PassRate]:

@@ -5,7 +5,7 @@ import threading
 import traceback
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 
@@ -13,7 +13,7 @@ from haloforge.config.raft import RaftSettings
 from haloforge.errors import HaloforgeError
 from haloforge.model.policy import Policy
 from haloforge.raft import difficulty
-from haloforge.raft.difficulty import Plan
+from haloforge.raft.difficulty import LatestRates, Plan
 from haloforge.raft.rounds import most_answers, rounds, sizes
 from haloforge.rollout.settings import Sampling
 from haloforge.runtime.repairing import repair_and_judge
@@ -38,6 +38,7 @@ class Rollouts:
     sampling: Sampling
     run_id: str
     output: Path
+    rates: LatestRates = field(default_factory=LatestRates, init=False)
 
     def samples(self, cycle: int) -> Path:
         return self.output / f"cycle_{cycle}"
@@ -54,7 +55,7 @@ class Rollouts:
 
     def plan(self, cycle: int) -> Plan:
         """The problems that this cycle samples."""
-        rates = difficulty.latest_rates(self.output, cycle)
+        rates = self.rates.before(self.output, cycle)
         chosen = difficulty.plan(self.problems, rates, cycle, self.rules)
         if self.rules.curriculum != "none":
             self.session.report.say(

@@ -8,6 +8,7 @@ from haloforge.config.raft import RaftSettings
 from haloforge.errors import HaloforgeError, InputError
 from haloforge.raft.difficulty import (
     PASS_RATES,
+    LatestRates,
     PassRate,
     latest_rates,
     plan,
@@ -51,6 +52,22 @@ def test_each_cycle_has_a_row_for_each_problem_that_was_judged(tmp_path):
     before = (tmp_path / PASS_RATES).read_bytes()
     record_rates(tmp_path, 2, problems, [8, 8, 0], [3, 0, 0], "second")
     assert (tmp_path / PASS_RATES).read_bytes() == before
+
+
+def test_only_the_rows_of_its_own_cycle_are_replaced(tmp_path):
+    problems = [problem('"cycle": 1,')]
+    for cycle in (1, 11, 2, 1):
+        record_rates(tmp_path, cycle, problems, [8], [2], "policy")
+    assert [row["cycle"] for row in rows(tmp_path)] == [11, 2, 1]
+
+
+def test_from_cycle_to_cycle_the_file_is_not_read_again(tmp_path):
+    latest, problems = LatestRates(), [problem("a"), problem("b")]
+    record_rates(tmp_path, 1, problems, [10, 10], [1, 2], "policy")
+    assert latest.before(tmp_path, 2) == latest_rates(tmp_path, 2)
+    latest.add(2, record_rates(tmp_path, 2, problems, [0, 10], [0, 3], "policy"))
+    (tmp_path / PASS_RATES).unlink()
+    assert latest.before(tmp_path, 3) == {"a": rate("a", 1, 1), "b": rate("b", 2, 3)}
 
 
 def test_a_cycle_that_is_taken_up_again_sees_what_it_saw(tmp_path):
