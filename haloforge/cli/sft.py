@@ -18,7 +18,7 @@ def sft_group() -> None:
 @setting("sft.output", "Folder of the run.  [default: models/sft]")
 @setting("sft.epochs", "Passes over the data.  [default: 3]", float)
 @setting("sft.learning_rate", "[default: 2e-4]", float)
-@setting("train.batch_size", "Examples a step.  [default: 8]", int)
+@setting("train.batch_size", "Examples a step.  [default: 8, or more on several GPUs]", int)
 @setting(
     "sft.validation",
     "Held-out share (0.1) or a JSONL of its own.  [default: none]",

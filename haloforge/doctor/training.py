@@ -107,10 +107,10 @@ def _train(
 
     from haloforge.train.engine import optimizer_step, start_engine
 
-    conversations = read_sft("starter", limit=settings.batch_size)
+    conversations = read_sft("starter", limit=settings.batch_for())
     messages = ({"messages": list(row)} for row in conversations)
     examples, _ = encode_rows(messages, base, settings.max_length)
-    plan = StepPlan(examples.lengths(), settings.batch_size, 1, settings.seed)
+    plan = StepPlan(examples.lengths(), settings.batch_for(), 1, settings.seed)
     (sequences,) = plan.micro_batches(0, count, settings)[rank]
     num_trained = examples.trained_tokens(plan.rows(0))
     with steps.step("model") as notes:

@@ -78,7 +78,7 @@ def trainer_gpu(shape: Shape, settings: Settings, placement: Placement) -> tuple
     train = settings.train.on(gpu=placement.gpus_per_trainer > 0)
     assert train.micro_batch_tokens is not None
     longest = 2 * train.max_length
-    tokens = min(max(train.micro_batch_tokens, longest), train.batch_size * longest)
+    tokens = min(max(train.micro_batch_tokens, longest), train.batch_for() * longest)
     if train.micro_batch_size:
         tokens = train.micro_batch_size * longest
     gpu = trainer_memory(shape.size, train, placement.trainers, tokens, tokens)

@@ -82,7 +82,7 @@ def placed(cluster: Cluster, settings: Settings, trains: bool = True) -> Placeme
     """The engines and trainers that `settings` ask for. Raises what `place` does."""
     rollout, train = settings.rollout, settings.train
     # More trainers than a step has rows would only wait, unless they share the model's memory.
-    most = inf if train.zero_stage else train.batch_size
+    most = inf if train.zero_stage else train.batch_size or inf
     return place(
         cluster,
         rollout.engines,

@@ -36,13 +36,12 @@ from haloforge.runtime.driver import LOADED
 from haloforge.runtime.nodes import Nodes
 from haloforge.runtime.private_ray import private_ray
 from haloforge.tasks.chat import end_of_turn_ids
-from haloforge.train.settings import NEEDS_OF_4BIT
+from haloforge.train.settings import ENOUGH_STEPS, NEEDS_OF_4BIT, ROWS_OF_GPU
 
 if TYPE_CHECKING:
     from transformers import PreTrainedTokenizerBase
 
 _CONNECT_S = 10.0
-_ROWS_OF_GPU = 8  # a step's rows on a GPU from which on more are hardly faster
 _logs: list[Path] = []
 
 
@@ -283,13 +282,18 @@ class Session:
             f"{self.fleet.max_actors} verifiers on {total['CPU']:g} CPUs"
         )
         sharing = place.engines if place.engines_sleep else place.trainers
-        if rows >= _ROWS_OF_GPU * sharing or not place.gpus_per_trainer:
+        if (rows or ROWS_OF_GPU) >= ROWS_OF_GPU * sharing or not place.gpus_per_trainer:
             return line
+        if rows is None:
+            return (
+                f"{line}; training steps of up to {ROWS_OF_GPU * place.trainers} rows, which fill "
+                f"the GPUs, or of fewer where that would leave less than {ENOUGH_STEPS} steps"
+            )
         idle = sharing - place.trainers
         wait = f" ({idle} of them wait while it trains)" if idle else ""
         return (
             f"{line}; train.batch_size={rows} decides what is learned, so it does not grow with "
-            f"the GPUs{wait}, which {_ROWS_OF_GPU * sharing} would fill"
+            f"the GPUs{wait}, which {ROWS_OF_GPU * sharing} would fill"
         )
 
 

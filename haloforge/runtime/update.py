@@ -1,5 +1,6 @@
 """One update of a policy: takes conversations, writes an adapter with provenance and card."""
 
+import json
 import shutil
 from collections.abc import Sequence
 from functools import partial
@@ -13,15 +14,19 @@ from haloforge.model.card import model_card
 from haloforge.model.places import places_of
 from haloforge.model.policy import Policy, resolve_policy
 from haloforge.observe.activity import TRAINER
+from haloforge.placement import Placement
 from haloforge.runtime.session import Session
 from haloforge.schema import Message
 from haloforge.store.layout import METRICS, TENSORBOARD, TRAINING
+from haloforge.store.run import read_record, write_atomic
 from haloforge.tasks.chat import ensure_template
 from haloforge.train.metrics import StepMetrics
 from haloforge.train.objectives import RAFT, Objective
 from haloforge.train.plan import StepPlan
-from haloforge.train.settings import TrainSettings
-from haloforge.train.trainer import train
+from haloforge.train.settings import ROWS_OF_GPU, TrainSettings
+from haloforge.train.trainer import RUN_ID, train
+
+_BATCH = "batch.json"
 
 
 def update_policy(
@@ -50,17 +55,23 @@ def update_policy(
     """
     session.rest_engines()
     place = session.room_for_trainers()
-    settings = settings.model_copy(update={"workers": place.trainers})
     work = _work(target)
-    plan = StepPlan.of([1] * len(rows), settings)
-    session.observer.trainers(place.trainers)
+    asked, settings = settings, fitted(settings, len(rows), place, _begun_with(work))
+    plan, workers = StepPlan.of([1] * len(rows), settings), settings.workers or 1
     title = f"train {stage}" + (f" cycle {cycle}" if cycle else "")
+    if plan.batch_size != asked.batch_for():
+        write_atomic(work / _BATCH, json.dumps({"batch_size": plan.batch_size}))
+        session.report.say(
+            f"{title}: steps of {plan.batch_size} rows on {workers} workers, as {len(rows):,} rows "
+            "make enough of them; train.batch_size sets another size"
+        )
+    session.observer.trainers(workers)
     with session.report.stage(title, plan.num_steps, "steps") as progress:
 
         def on_step(step: StepMetrics) -> None:
             held_out = "" if step.eval_loss is None else f", held out {step.eval_loss:.3f}"
             progress.advance(1, f"loss {step.loss:.3f}{held_out}", total=step.num_steps)
-            session.observer.trained(step, place.trainers)
+            session.observer.trained(step, workers)
 
         result = train(
             (row if isinstance(row, dict) else {"messages": list(row)} for row in rows),
@@ -92,7 +103,7 @@ def update_policy(
         system=system,
         chat_template=ensure_template(session.tokenizer(policy.base)),
         config=session.settings.model_dump(mode="json"),
-        training={"rows": len(rows), **training, **(facts or {})},
+        training={"rows": len(rows), "batch_size": plan.batch_size, **training, **(facts or {})},
         versions=installed_versions(),
     )
     shutil.copy(work / METRICS, result.path)
@@ -103,6 +114,24 @@ def update_policy(
     result.checkpoints.clear()
     shutil.rmtree(work)
     return resolve_policy(str(target))
+
+
+def fitted(
+    settings: TrainSettings, rows: int, place: Placement, begun_with: int | None = None
+) -> TrainSettings:
+    """`settings` with the batch and the workers for so many `rows` on the trainers of `place`."""
+    gpus = place.trainers if place.gpus_per_trainer else 1
+    batch = settings.batch_size or begun_with or settings.batch_for(rows, gpus)
+    # More workers than a step has rows would only wait, unless they share the model's memory.
+    every = settings.workers or settings.zero_stage
+    workers = place.trainers if every else min(place.trainers, batch)
+    return settings.model_copy(update={"batch_size": batch, "workers": workers})
+
+
+def _begun_with(work: Path) -> int | None:
+    """The batch of a training that was stopped: its checkpoints fit no other."""
+    batch: int | None = read_record(work / _BATCH).get("batch_size")
+    return batch or (ROWS_OF_GPU if (work / RUN_ID).is_file() else None)
 
 
 def check_trainable(policy: Policy, settings: TrainSettings) -> None:

@@ -25,10 +25,13 @@ FIRST_DEFAULTS: dict[str, Any] = {
     "RaftSettings.reward_threshold": 0.5,
     "RolloutSettings.engines": 1,
     "RolloutSettings.max_num_seqs": 64,
+    "TrainSettings.batch_size": 8,
     "TrainSettings.gradient_checkpointing": False,
 }
 """The first default of each setting, as `Class.field`, whose default was changed since. An identity
 leaves out these values, so that runs made with them still differ from runs with the new default."""
+_FITTED = {"TrainSettings.batch_size"}
+"""Where these are None the hardware decides, which is no part of an identity."""
 
 
 def identity_of(settings: BaseModel, exclude: Collection[str] = ()) -> Identity:
@@ -38,7 +41,8 @@ def identity_of(settings: BaseModel, exclude: Collection[str] = ()) -> Identity:
     for name, field in type(settings).model_fields.items():
         value = getattr(settings, name)
         usual = field.get_default(call_default_factory=True, validated_data={})
-        default = FIRST_DEFAULTS.get(f"{type(settings).__name__}.{name}", usual)
+        key = f"{type(settings).__name__}.{name}"
+        default = None if value is None and key in _FITTED else FIRST_DEFAULTS.get(key, usual)
         if isinstance(value, BaseModel):
             value, default = identity_of(value), {}
         if name not in exclude and value != default:

@@ -33,7 +33,7 @@ class StepPlan:
     @classmethod
     def of(cls, lengths: Sequence[int], settings: TrainSettings) -> "StepPlan":
         """The plan of `settings` for rows of these lengths."""
-        return cls(lengths, settings.batch_size, settings.epochs, settings.seed)
+        return cls(lengths, settings.batch_for(), settings.epochs, settings.seed)
 
     @cached_property
     def _num_rows(self) -> int:

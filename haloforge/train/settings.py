@@ -10,6 +10,10 @@ from haloforge.schema import Section
 from haloforge.train.deepspeed_config import settings_from
 
 MICRO_BATCH_TOKENS = {"gpu": 4096, "cpu": 1024}
+ROWS_OF_GPU = 8
+"""Rows of a step on one GPU from which on more are hardly faster."""
+ENOUGH_STEPS = 200
+"""A batch that is not set grows only while so many steps are left: fewer updates learn less."""
 # These do not affect the trained weights, but for rounding.
 NOT_LEARNED = {
     "workers",
@@ -46,8 +50,9 @@ class TrainSettings(Section):
 
     epochs: float = Field(3, gt=0, allow_inf_nan=False)
     """Passes over the data."""
-    batch_size: int = Field(8, ge=1)
-    """Examples per optimizer step, over all workers."""
+    batch_size: int | None = Field(None, ge=1)
+    """Examples per optimizer step, over all workers; None is 8, and up to 8 for each GPU where that
+    leaves 200 steps."""
     micro_batch_size: int | None = Field(None, ge=1)
     """Packed sequences at once on each worker; None takes as many as fit in
     `micro_batch_tokens`."""
@@ -102,6 +107,11 @@ class TrainSettings(Section):
         own = {"epochs": epochs, "learning_rate": learning_rate}
         given = {name: value for name, value in own.items() if value is not None}
         return TrainSettings.model_validate({**self.model_dump(), **given})
+
+    def batch_for(self, rows: int = 0, gpus: int = 1) -> int:
+        """The examples of a step, where so many `gpus` train on so many `rows`."""
+        filled = min(gpus, int(rows * self.epochs) // (ENOUGH_STEPS * ROWS_OF_GPU))
+        return self.batch_size or ROWS_OF_GPU * max(1, filled)
 
     def on(self, gpu: bool) -> "TrainSettings":
         """These settings with the device's defaults, and in fp32 where the CPU is slow in bf16."""

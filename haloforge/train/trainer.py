@@ -41,6 +41,7 @@ from haloforge.train.rendezvous import MeetingConfig
 from haloforge.train.settings import NOT_LEARNED, TrainSettings
 
 POLL_S = 0.25
+RUN_ID = "run.id"  # in the folder of a training that has begun
 START_ATTEMPTS = 10  # of one minute each, Ray Train's time-out for the placement of workers
 
 
@@ -201,7 +202,7 @@ def train(
 def _run_digest(output: Path, *parts: Any) -> str:
     """A digest of `parts`, all that determines the weights, so that no other checkpoint is resumed;
     and of `output`, as several runs may share a place of checkpoints."""
-    own = output / "run.id"
+    own = output / RUN_ID
     if not own.is_file():
         write_atomic(own, uuid4().hex)
     return digest(own.read_text(), *parts)

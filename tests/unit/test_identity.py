@@ -13,7 +13,7 @@ from haloforge.stages import study as module
 from haloforge.stages.study import Study, study
 from haloforge.store.run import FIRST_DEFAULTS, identity_of
 from haloforge.tasks.problems import prompts_digest
-from haloforge.train.settings import LoraSettings
+from haloforge.train.settings import LoraSettings, TrainSettings
 
 ROOT = Path(__file__).parents[2]
 
@@ -54,6 +54,11 @@ def test_a_changed_default_changes_what_it_decides(monkeypatch):
     monkeypatch.setitem(FIRST_DEFAULTS, "Toy.epochs", 3)
     assert identity_of(Toy()) == {"epochs": 5}
     assert identity_of(Toy(epochs=3)) == {}  # a recipe that names it gives what it gave
+
+
+def test_a_batch_that_is_left_to_the_hardware_resumes_runs_of_the_first_default():
+    told = [identity_of(TrainSettings(batch_size=rows)) for rows in (None, 8, 16)]
+    assert told[0] == told[1] == {k: v for k, v in told[2].items() if k != "batch_size"} != told[2]
 
 
 def first_defaults(model):

@@ -93,6 +93,7 @@ def test_unless_told_otherwise_all_gpus_sample_and_train(gpus, given, engines, t
     ("assignments", "engines", "trainers"),
     [
         ([], 128, 8),
+        (["train.batch_size=null"], 128, 128),  # it grows where the rows are many
         (["train.batch_size=512"], 128, 128),
         (["train.zero_stage=3"], 128, 128),  # they share the model's memory
         (["train.workers=16"], 128, 16),
@@ -104,7 +105,7 @@ def test_a_trainer_has_a_row_of_each_step_and_engines_the_other_gpus(
     assignments, engines, trainers
 ):
     sixteen = Cluster(1536, 128, 96, (96.0,) * 16, (8.0,) * 16)
-    plan = placed(sixteen, load_settings(assignments=assignments))
+    plan = placed(sixteen, load_settings(assignments=["train.batch_size=8", *assignments]))
     assert (plan.engines, plan.trainers) == (engines, trainers)
 
 

@@ -24,7 +24,7 @@ def estimate_text(estimate: Estimate, settings: TrainSettings) -> str:
     facts = {
         "rows": f"{estimate.rows:,} ({estimate.dropped:,} more have no answer token within "
         f"train.max_length={settings.max_length})",
-        "steps": f"{estimate.steps:,} of up to {settings.batch_size} rows, "
+        "steps": f"{estimate.steps:,} of up to {settings.batch_for()} rows, "
         f"{settings.epochs:g} epochs",
         "tokens": f"{estimate.tokens:,} an epoch, {estimate.trained_tokens:,} of them trained on; "
         f"{1 - estimate.filled:.1%} padding beside them",
@@ -51,7 +51,7 @@ class Packed:
 def first_batch(seen: "Preview") -> Iterator[Packed]:
     """The rows of the first step, packed as they train."""
     examples, settings = seen.examples, seen.training
-    plan = StepPlan(examples.lengths(), settings.batch_size, settings.epochs, settings.seed)
+    plan = StepPlan.of(examples.lengths(), settings)
     for worker, batches in enumerate(plan.micro_batches(0, seen.workers, settings)):
         for number, sequences in enumerate(filter(None, batches)):
             for place, rows in enumerate(sequences):
@@ -104,8 +104,7 @@ def batch_text(seen: "Preview") -> str:
 
 
 def _trained_tokens(seen: "Preview") -> int:
-    settings = seen.training
-    plan = StepPlan(seen.examples.lengths(), settings.batch_size, settings.epochs, settings.seed)
+    plan = StepPlan.of(seen.examples.lengths(), seen.training)
     return int(seen.examples.trained_tokens(plan.rows(0)))
 
 
