@@ -28,9 +28,9 @@ from haloforge.placement import Fleet
 from haloforge.raft.select import select
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.settings import Sampling
-from haloforge.runtime import judging, sampling
+from haloforge.runtime import sampling
 from haloforge.schema import Problem
-from tests.perf.simulation import ReplayEngine, delayed
+from tests.perf.simulation import ReplayEngine, delay_verdicts
 from tests.sleeping_engine import pool_of
 
 ROUNDS = 4
@@ -45,7 +45,7 @@ def simulated():
     ray.data.DataContext.get_current().print_on_execution_start = False
     engine = ray.remote(ReplayEngine).options(num_cpus=0, max_concurrency=10_000)
     sampling._prompts = lambda *_: [Prompt([1])] * _PROBLEMS
-    judging.verify_stage = lambda rows, *_: delayed(rows, _SLOTS)
+    delay_verdicts(_SLOTS)
     yield pool_of([engine.remote() for _ in range(_ENGINES)], int(_SLOTS / _ENGINES / 1.5))
     ray.shutdown()
 

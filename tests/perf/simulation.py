@@ -14,14 +14,14 @@ trained.
     python -m tests.perf.simulation pressure      # verifiers with a hundredth of the engines' slots
     python -m tests.perf.simulation committing    # the driver alone, where coordinators do the rest
     python -m tests.perf.simulation nodes 16      # how busy 16 nodes of 8 GPUs are
+    python -m tests.perf.simulation nodes 16 1e6  # the same in a cycle of so many samples
 
 Each prints a table.
 
 `nodes` takes what `halo-forge plan` chooses for a 7B model on nodes of 8 GPUs of 80 GB and 96 CPUs,
 and simulates a small part of it: engines, verifiers and the length of a pass have the same
-proportions, so that waiting for the last answers costs what it costs there. All that is replaced is
-four times as fast, so what is real, such as the start of a pass, weighs four times as much. It
-assumes that
+proportions and the same speed, so that the start of a pass and waiting for its last answers cost
+what they cost there. Where the nodes have coordinators, the part has two. It assumes that
 - an engine writes as many tokens/s as its data sheet says (`haloforge/plan/datasheet.py`);
 - answers have 400 tokens on average, with the spread of the recorded ones;
 - a core judges five C++ programs a second, one after the other of a group;
@@ -57,9 +57,10 @@ from haloforge.raft.select import select
 from haloforge.rollout import stage
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.settings import Sampling
-from haloforge.runtime import judging, sampling
+from haloforge.runtime import coordinators, judging, sampling
 from haloforge.schema import SAMPLE_SCHEMA, VERDICT_SCHEMA, Problem
 from haloforge.store.shards import read_judged
+from tests.isolation import isolated
 from tests.sleeping_engine import SleepingEngine
 
 RECORDED = Path(__file__).with_name("recorded.parquet")
@@ -69,7 +70,6 @@ _PROBLEMS = 1000
 _ENGINES = _VERIFIERS = 2
 _ANSWER_TOKENS, _PROGRAMS_PER_S = 400, 5.0
 _RUNNING = 480  # answers that the small part of the nodes writes at once
-_FASTER = 4
 
 
 class ReplayEngine(SleepingEngine):
@@ -115,7 +115,7 @@ class DelayVerifier:
             seconds = max(each["compile_ms"] + each["run_ms"] for each in verdicts) / 1000
             await asyncio.sleep(seconds)
         else:
-            seconds = len(verdicts) / _PROGRAMS_PER_S / _FASTER
+            seconds = len(verdicts) / _PROGRAMS_PER_S
             async with self._cores:
                 await asyncio.sleep(seconds)
         self._busy_s += seconds
@@ -138,31 +138,43 @@ def record(run):
     print(f"{len(rows)} samples of {run} kept in {RECORDED.name}")
 
 
-def delayed(samples, slots, cores=None):
-    """In the place of `verify_stage`."""
-    return samples.map_batches(
-        DelayVerifier,
-        fn_constructor_args=(cores and max(1, cores // _VERIFIERS),),
-        batch_size=None,
-        batch_format="pyarrow",
-        num_cpus=0.01,
-        compute=ray.data.ActorPoolStrategy(
-            size=_VERIFIERS, max_tasks_in_flight_per_actor=max(1, slots // _VERIFIERS)
-        ),
-        max_concurrency=max(1, slots // _VERIFIERS),
-    )
+def delay_verdicts(slots, cores=None, parts=1):
+    """Puts `DelayVerifier` in the place of `verify_stage`, here and in so many `parts` of a pass,
+    which have a coordinator each where they are several."""
+    actors, groups_per_s = max(1, _VERIFIERS // parts), stage._GROUPS_PER_S
+    each = max(1, slots // parts // actors)
+
+    def delayed(samples, *_):
+        return samples.map_batches(
+            DelayVerifier,
+            fn_constructor_args=(cores and max(1, cores // parts // actors),),
+            batch_size=None,
+            batch_format="pyarrow",
+            num_cpus=0.01,
+            compute=ray.data.ActorPoolStrategy(size=actors, max_tasks_in_flight_per_actor=each),
+            max_concurrency=each,
+        )
+
+    def coordinate(part):
+        judging.verify_stage, stage._GROUPS_PER_S = delayed, groups_per_s
+        yield from coordinators.coordinate(part)  # the real one, in a process of its own
+
+    judging.verify_stage, coordinators.coordinate = delayed, coordinate
 
 
-def simulate(samples, slots, verifying, engines=_ENGINES, running=None, slowness=1.0, cores=None):
+def simulate(
+    samples, slots, verifying, engines=_ENGINES, parts=1, running=None, slowness=1.0, cores=None
+):
     """One cycle of so many samples, `slots` of them under way in engines and `verifying` groups in
-    verifiers: samples/s of sampling, judging and committing together, seconds of selection, and the
-    driver's memory in MiB, at its most while samples flow and before. Of the answers under way each
-    engine writes `running` at once."""
+    verifiers, in so many `parts`: samples/s of sampling, judging and committing together, seconds
+    of selection, and the driver's memory in MiB, at its most while samples flow and before. Of the
+    answers under way each engine writes `running` at once."""
     from tests.observing import unobserved
     from tests.sleeping_engine import pool_of
 
     settings = load_settings(None, {"raft.keep_top_percent": 0.5})
-    judging.verify_stage = lambda rows, *_: delayed(rows, verifying, cores)
+    coordinators.ENGINES = engines // parts
+    delay_verdicts(verifying, cores, parts)
     ray.init("local", include_dashboard=False, log_to_driver=False, num_cpus=2)
     ray.data.DataContext.get_current().enable_progress_bars = False
     ray.data.DataContext.get_current().print_on_execution_start = False
@@ -173,7 +185,7 @@ def simulate(samples, slots, verifying, engines=_ENGINES, running=None, slowness
     problems = [Problem(problem_id=f"p{n}", prompt="?", language="cpp") for n in range(_PROBLEMS)]
     session = SimpleNamespace(
         settings=settings,
-        fleet=Fleet(1, 1, 0.1),
+        fleet=Fleet(parts, parts, 0.1),
         placement=SimpleNamespace(gpus_per_engine=0.0),
         report=Report(),
         observer=unobserved(),
@@ -205,6 +217,7 @@ def simulate(samples, slots, verifying, engines=_ENGINES, running=None, slowness
         "slots": slots,
         "verifying": verifying,
         "engines": engines,
+        "coordinators": parts if parts > 1 else 0,
         "samples/s": round(samples / seconds, 1),
         "seconds": round(seconds, 1),
         "engines busy": running and round(written / seconds / running / engines, 3),
@@ -272,8 +285,8 @@ def committing(samples=40 * 4096, tokens=_ANSWER_TOKENS):
     return {"samples": samples, "driver CPU s/1,000": round(1000 * worked / samples, 3)}
 
 
-def nodes(number, passes=1.0):
-    """A part of so many nodes, for a cycle as long as so many passes."""
+def nodes(number, cycle=None):
+    """A part of so many nodes, for a `cycle` of so many samples on all of them, or for one pass."""
     given = {"nodes": number, "gpus_per_node": 8, "cpus_per_node": 96, "node_memory_gb": 1000}
     given |= {"answer_tokens": _ANSWER_TOKENS}
     chosen = {f"plan.{name}": value for name, value in given.items()}
@@ -282,17 +295,19 @@ def nodes(number, passes=1.0):
     part = _RUNNING / at_once / found.placement.engines
     slots = int(1.5 * found.memory.max_num_seqs * found.placement.engines * part)
     recorded = float(pq.read_table(RECORDED)["num_tokens"].to_numpy().mean())
-    slowness = _ANSWER_TOKENS / recorded * _TOKENS_PER_S / (found.rates.engine / at_once) / _FASTER
+    slowness = _ANSWER_TOKENS / recorded * _TOKENS_PER_S / (found.rates.engine / at_once)
+    there = -(-found.placement.engines // coordinators.ENGINES)
+    engines, parts = 4, min(2, there)
     # Groups as large as there: each proxy stands for many.
-    stage._GROUPS_PER_S *= part * _FASTER
+    stage._GROUPS_PER_S *= part * there / parts
     judging.PASS_ROWS = 1
     cores = max(1, round(found.fleet.max_actors * part))
-    engines = 4
-    samples = int(passes * stage._PASS * slots)
+    samples = int(round(cycle * part, -3)) if cycle else stage._PASS * slots
     options = {"running": _RUNNING // engines, "slowness": slowness, "cores": cores}
-    told = simulate(samples, slots, 8 * cores, engines, **options)
+    told = simulate(samples, slots, 8 * cores, engines, parts, **options)
     rate = found.rates.engine * found.placement.engines / _ANSWER_TOKENS * told["engines busy"]
-    return {"nodes": number, **told, "samples/s of all nodes": round(rate)}
+    whole = {"samples of all nodes": round(told["samples"] / part), "samples/s there": round(rate)}
+    return {"nodes": number, **told, **whole}
 
 
 def _select(run, problems, settings):
@@ -332,8 +347,8 @@ def table(rows):
         print("\t".join(map(str, found.values())), flush=True)
 
 
-if __name__ == "__main__":
-    match sys.argv[1:]:
+def main(*arguments):
+    match arguments:
         case ["record", run]:
             record(Path(run))
         case ["one", *numbers]:
@@ -346,11 +361,16 @@ if __name__ == "__main__":
             table([(40_000, 2048, 2048, engines) for engines in (2, 8, 32)])
         case ["committing"]:
             print(committing())
-        case ["nodes", number, *passes]:
-            for name, value in nodes(int(number), *map(float, passes)).items():
+        case ["nodes", number, *cycle]:
+            for name, value in nodes(int(number), *map(float, cycle)).items():
                 print(f"{name}\t{value}")
         case ["pressure"]:
             table([(samples, 2048, 20) for samples in (2_000, 20_000)])
         case _:
             print(__doc__, os.linesep)
             sys.exit(2)
+
+
+if __name__ == "__main__":
+    with isolated():
+        main(*sys.argv[1:])

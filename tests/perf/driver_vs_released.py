@@ -1,0 +1,67 @@
+"""The driver's CPU time for 1,000 samples, against that of the first release.
+
+Each version runs its own `tests.perf.simulation` with the same load: 16 engines, about as many as
+two cores keep at a GPU's speed. The release comes from this checkout's history. Today's code runs
+with two coordinators, which the ratio is of, and without any, as it does up to 32 engines.
+`python -m tests.perf.driver_vs_released [SAMPLES]`, by default 40,000.
+"""
+
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from tests.isolation import isolated
+
+RELEASED, ROOT = "445cfa7", Path(__file__).parents[2]
+SLOTS, ENGINES = 1536, 16
+# The release's simulation tells no CPU time, so both are timed from outside.
+TIMED = """
+import runpy, sys, time
+from haloforge import sampling
+
+real = sampling.sample_and_judge
+
+def timed(*arguments):
+    began = time.process_time()
+    real(*arguments)
+    print("CPU", time.process_time() - began)
+
+sampling.sample_and_judge = timed
+runpy.run_module("tests.perf.simulation", run_name="__main__", alter_sys=True)
+"""
+
+
+def measured(tree, samples, *parts):
+    """Seconds of the driver's CPU for 1,000 samples, and samples/s, by the code in `tree`."""
+    load = map(str, (samples, SLOTS, SLOTS, ENGINES, *parts))
+    command = [sys.executable, "-c", TIMED, "one", *load]
+    there = {**os.environ, "PYTHONPATH": str(tree)}
+    lines = subprocess.check_output(command, cwd=tree, env=there, text=True).splitlines()
+    told = json.loads(lines[-1])
+    (seconds,) = (float(line.split()[1]) for line in lines if line.startswith("CPU "))
+    return 1000 * seconds / told["samples"], told["samples/s"]
+
+
+def main(samples="40000"):
+    """Prints the entry; its ratio is the release's time over today's."""
+    with isolated(), TemporaryDirectory() as released:
+        files = subprocess.check_output(["git", "archive", RELEASED], cwd=ROOT)
+        subprocess.run(["tar", "-x", "-C", released], input=files, check=True)
+        found = {
+            "released": measured(released, samples),
+            "no coordinators": measured(ROOT, samples),
+            "coordinators": measured(ROOT, samples, 2),
+        }
+    ours, reference = found["coordinators"][0], found["released"][0]
+    note = "; ".join(
+        f"{name}: {cpu:.3f} at {rate} samples/s" for name, (cpu, rate) in found.items()
+    )
+    numbers = {"ours": ours, "reference": reference, "ratio": reference / ours}
+    print(json.dumps({**numbers, "unit": "CPU s/1,000 samples", "note": note}))
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
