@@ -144,10 +144,11 @@ def stages_of(
 
     def stage(name: str, times: int, samples: int = 0, learned: float = 0) -> Stage:
         generated, trained = samples * rates.answer_tokens, learned * rates.answer_tokens
+        batch = settings.train.batch_for(round(learned / epochs), placement.trainers)
         hours = (
             _hours(generated, rates.engine, placement.engines),
             _hours(samples, rates.programs, verifier_cpus),
-            _hours(trained, rates.trainer, placement.trainers),
+            _hours(trained, rates.trainer, min(placement.trainers, batch)),  # each needs a row
         )
         return Stage(name, times, samples, generated, trained, *hours)
 

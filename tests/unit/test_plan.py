@@ -262,6 +262,13 @@ def test_hours_are_work_by_rate():
     assert [stage.hours for stage in unknown] == [None] * 3
 
 
+def test_trainers_without_a_row_save_no_time():
+    chosen = settings("raft.limit=10", "benchmark.limit=5", "raft.epochs=1")
+    rates = Rates(engine=1000, trainer=500, programs=5, answer_tokens=100)
+    cycle = stages_of(chosen, place(Cluster(768, 64, 96)), 24, rates)[2]
+    assert cycle.trained_tokens == 4000 and cycle.train == pytest.approx(8 / 8 / 3600)
+
+
 def test_every_attempt_is_counted():
     few = *ONE_GPU, "raft.limit=10", "benchmark.limit=5", "raft.epochs=1", "raft.max_per_problem=6"
     chosen = settings(*few, "raft.attempts=3", "benchmark.attempts=2")
