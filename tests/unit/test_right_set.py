@@ -15,6 +15,7 @@ import pyarrow.parquet as pq
 import pytest
 
 from haloforge.config import load_settings
+from haloforge.model.adapter import INFO_FILE, AdapterInfo
 from haloforge.raft.select import select
 from haloforge.schema import Repair, digest, sample_id
 from haloforge.store.repairs import attempt_folder, write_repairs
@@ -63,6 +64,7 @@ def made(tmp_path_factory):
         adapter.mkdir()
         (adapter / "adapter_model.safetensors").touch()
         (adapter / "metrics.jsonl").write_text('{"step": 1}\n{"step": 2}\n')
+        note_sampler(adapter, f"policy {cycle}")
     (chaos.run / "raft_statistics.json").write_text('[{"cycle": 1}, {"cycle": 2}]')
     return chaos
 
@@ -74,6 +76,12 @@ def ended(made, tmp_path):
     yield made
     shutil.rmtree(made.run)
     kept.rename(made.run)
+
+
+def note_sampler(adapter, policy):
+    named = dict.fromkeys(("base", "base_public_id", "base_digest", "parent", "chat_template"), "")
+    info = AdapterInfo(**named, stage="raft", training={"sampled_by": policy})
+    (adapter / INFO_FILE).write_text(info.model_dump_json())
 
 
 def judged(name, index, cycle, draw):
@@ -152,6 +160,12 @@ def test_a_verdict_that_is_another_samples_is_seen(ended, tmp_path):
     order = [*range(1, table.num_rows), 0]
     pq.write_table(table.take(pa.array(order)), path)
     with pytest.raises(AssertionError, match="was judged"):
+        check(ended, tmp_path)
+
+
+def test_samples_of_another_policy_than_the_adapter_names_are_seen(ended, tmp_path):
+    note_sampler(ended.run / "cycle_2_final", "policy 1")
+    with pytest.raises(AssertionError, match="cycle 2: by"):
         check(ended, tmp_path)
 
 
