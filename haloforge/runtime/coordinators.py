@@ -156,7 +156,10 @@ def coordinate(part: Pass) -> Iterator[tuple[pa.Table, pa.Table, list[dict[str, 
             if rows < _ROWS and time.monotonic() - since < _HAND_ON_S:
                 continue
         if held:
-            samples, verdicts = map(pa.concat_tables, zip(*held, strict=True))
+            # In one chunk: the driver would unpickle and filter each column of each group.
+            samples, verdicts = (
+                pa.concat_tables(groups).combine_chunks() for groups in zip(*held, strict=True)
+            )
             yield samples, verdicts, [*reports.values()]
             held, rows, since = [], 0, time.monotonic()
             reports.clear()

@@ -3,10 +3,14 @@
 from types import SimpleNamespace
 
 import psutil
+import pyarrow as pa
+import pytest
 import ray
 
 from haloforge.config import load_settings
 from haloforge.console.progress import Report
+from haloforge.errors import InfraError
+from haloforge.groups import rows_in
 from haloforge.placement import Fleet
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.settings import Sampling
@@ -69,3 +73,17 @@ def test_one_is_lost_and_no_sample_is(tmp_path, monkeypatch):
     assert most == [2]
     found = [(r.sample["problem_id"], r.sample["index"]) for r in read_judged(tmp_path / "run")]
     assert sorted(found) == sorted((p.problem_id, n) for p in problems for n in range(SAMPLES))
+
+
+def test_groups_come_in_one_chunk_also_before_an_error():
+    def judged(worked):
+        for number in range(100):
+            yield pa.table({"sample": [number]}), pa.table({"verdict": [-number]})
+        raise InfraError("lost")
+
+    handed = []
+    with pytest.raises(InfraError, match="lost"):
+        for samples, verdicts, _ in coordinators.coordinate(SimpleNamespace(judged=judged)):
+            assert samples["sample"].num_chunks == verdicts["verdict"].num_chunks == 1
+            handed += rows_in([(samples, verdicts)])
+    assert handed == [({"sample": number}, {"verdict": -number}) for number in range(100)]
