@@ -58,7 +58,8 @@ class Placement:
 
     `threads_per_trainer` is what a trainer really uses: on CPUs more than it reserves, since
     engines idle meanwhile. `engines_sleep`: engines free their GPU memory while trainers train.
-    `resource` is the custom Ray resource of the nodes that both are restricted to.
+    `resource` is the custom Ray resource of the nodes that both are restricted to. Engines on CPUs
+    use the `core_share` of their node.
     """
 
     engines: int
@@ -70,6 +71,7 @@ class Placement:
     threads_per_trainer: int
     engines_sleep: bool = False
     resource: str | None = None
+    core_share: float = 1.0
 
     @property
     def steering(self) -> dict[str, float]:
@@ -178,6 +180,8 @@ def place(
         gpus_per_trainer=trainer_gpus,
         threads_per_trainer=max(1, min(cluster.local_cores, int(cpus_per_trainer / _BESIDE_SHARE))),
         engines_sleep=0 < engine_gpus < 1,
+        # Threads that share a core with a trainer's keep all others of their engine waiting.
+        core_share=0.5 if overlap and trains and not engine_gpus else 1.0,
     )
 
 

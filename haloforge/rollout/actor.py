@@ -191,6 +191,7 @@ class EngineActor:
         # A fixed seed would repeat the samples of an engine that died, or of a stopped run.
         base = base_on_this_node(self._spec.base)
         cores = share_of(sorted(os.sched_getaffinity(0)), *place) if place else own_cores()
+        cores = cores[: max(1, int(len(cores) * self._spec.core_share))]
         spec = dataclasses.replace(self._spec, base=base, cores=cores, seed=secrets.randbits(31))
         try:
             self._engine = _build(kind, spec)

@@ -68,8 +68,8 @@ class EngineSpec:
     """How to start an engine.
 
     On a CPU it binds its threads to `cores`. If it `sleeps`, it can free its GPU's memory. Adapters
-    of ranks up to `lora_rank` are applied beside the base's weights; 0 merges them. `EngineActor`
-    draws a new `seed` for each start.
+    of ranks up to `lora_rank` are applied beside the base's weights; 0 merges them. For each start
+    `EngineActor` draws a new `seed`, and takes the `core_share` of the cores that fall to it.
     """
 
     base: Base
@@ -79,6 +79,7 @@ class EngineSpec:
     sleeps: bool = False
     lora_rank: int = 0
     cores: tuple[int, ...] = ()
+    core_share: float = 1.0
 
 
 class Engine(Protocol):

@@ -71,6 +71,7 @@ class EnginePool:
                 tuple(stop_token_ids),
                 sleeps=placement.engines_sleep,
                 lora_rank=lora_rank if settings.policy_swap == "lora" else 0,
+                core_share=placement.core_share,
             )
             options = actor_options(rank, settings, placement)
             engines.append(ray.remote(EngineActor).options(**options).remote(spec))

@@ -113,6 +113,18 @@ def test_the_time_to_start_begins_when_all_have_the_base_and_their_place(monkeyp
     assert steps == [*[(["facts"] * 4, 7)] * 2, (["fetch"] * 4, None), (ready, 7)]
 
 
+@pytest.mark.parametrize(
+    ("count", "share", "cores"), [(8, 1.0, (4, 5, 6, 7)), (8, 0.5, (4, 5)), (2, 0.5, (1,))]
+)
+def test_the_second_engine_takes_its_share_of_cores(
+    actor, engine, monkeypatch, count, share, cores
+):
+    monkeypatch.setattr(module.os, "sched_getaffinity", lambda _: range(count))
+    sharing = EngineActor(EngineSpec(BASE, RolloutSettings(), (2,), core_share=share))
+    asyncio.run(sharing.ready((1, 2)))
+    assert [spec.cores for spec in engine.specs] == [cores]
+
+
 def test_a_base_that_was_fetched_is_looked_up_no_more(actor, engine, monkeypatch):
     elsewhere = dataclasses.replace(BASE, path=HERE / "elsewhere")
     monkeypatch.setattr(module, "base_on_this_node", lambda base: elsewhere)

@@ -56,6 +56,15 @@ def test_engines_that_sleep_cannot_overlap():
     assert (plan.engines, plan.trainers, plan.engines_sleep) == (4, 4, False)
 
 
+def test_with_overlap_engines_and_trainers_divide_the_cores():
+    both = place(Cluster(8, 0, 8), overlap=True)
+    assert (both.core_share, both.threads_per_trainer) == (0.5, 4)
+    in_turn = place(Cluster(8, 0, 8))
+    assert (in_turn.core_share, in_turn.threads_per_trainer) == (1, 8)
+    assert place(Cluster(8, 0, 8), overlap=True, trains=False).core_share == 1
+    assert place(Cluster(96, 8, 96), overlap=True).core_share == 1
+
+
 def test_two_cores_hold_an_engine_and_two_trainers():
     plan = place(Cluster(2, 0, 2), engines=1, trainers=2)
     assert plan.cpus_per_engine + 2 * plan.cpus_per_trainer <= 2
