@@ -1,8 +1,8 @@
 """The driver's CPU time for 1,000 samples, against that of the first release.
 
-Each version runs its own `tests.perf.simulation` with the same load: 16 engines, about as many as
-two cores keep at a GPU's speed. The release comes from this checkout's history. Today's code runs
-with two coordinators, which the ratio is of, and without any, as it does up to 32 engines.
+Each version runs its own `tests.perf.simulation` with the same load: 16 engines, which with their
+proxies keep two cores busy. The release comes from this checkout's history. Today's code runs with
+two coordinators, which the ratio is of, and without any, as it does up to 32 engines.
 `python -m tests.perf.driver_vs_released [SAMPLES]`, by default 40,000.
 """
 

@@ -30,6 +30,7 @@ BARS = {
     "report_time": 1.0,
     "view_million": 1.0,
     "observe_overhead": 0.97,
+    "driver_vs_released": 5.0,
 }
 """The measures, and the least ratio that each must reach."""
 

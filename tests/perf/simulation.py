@@ -232,7 +232,7 @@ def simulate(
 
 def committing(samples=40 * 4096, tokens=_ANSWER_TOKENS):
     """The driver's seconds of CPU for 1,000 samples with their tokens, as coordinators hand them
-    on: counted, reported and committed."""
+    on: counted, reported and committed. Receiving them is no part of it."""
     from tests.observing import unobserved
     from tests.sleeping_engine import pool_of
 
