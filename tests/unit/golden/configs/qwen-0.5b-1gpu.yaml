@@ -8,6 +8,7 @@ placement:
   threads_per_trainer: 24
   engines_sleep: true
   resource: null
+  core_share: 1.0
 vllm:
   model: /models/model
   dtype: bfloat16

@@ -8,6 +8,7 @@ placement:
   threads_per_trainer: 12
   engines_sleep: false
   resource: null
+  core_share: 1.0
 vllm:
   model: /models/model
   dtype: bfloat16
