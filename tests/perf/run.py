@@ -1,11 +1,13 @@
 """`make perf`: measures each speed claim as a ratio in one run, and writes perf.json.
 
-Exits with 1 where a ratio is below its bar.
+A run that was stopped, or in which a measure failed, goes on with those that perf.json lacks. Exits
+with 1 where a measure failed or a ratio is below its bar.
 """
 
 import json
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 from rich.console import Console
@@ -35,23 +37,38 @@ BARS = {
 """The measures, and the least ratio that each must reach."""
 
 
-def main():
-    """Runs each measure in a process of its own, one after the other."""
-    entries = []
-    for name, bar in BARS.items():
-        command = [sys.executable, "-m", f"tests.perf.{name}"]
-        print(f"{name} ...", file=sys.stderr, flush=True)
-        done = subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True)
-        entry = json.loads(done.stdout.splitlines()[-1])
-        again = {"bar": bar, "command": f"python -m tests.perf.{name}"}
-        entries.append({"name": name, **entry, **again})
-    Path("perf.json").write_text(json.dumps(entries, indent=2) + "\n")
+def measure(name):
+    """The entry of a measure, which runs in a process of its own; None where it fails."""
+    module, began = f"tests.perf.{name}", time.monotonic()
+    print(f"{name} ...", file=sys.stderr, flush=True)
+    done = subprocess.run([sys.executable, "-m", module], stdout=subprocess.PIPE, text=True)
+    if done.returncode != 0:
+        return None
+    entry = {"name": name, **json.loads(done.stdout.splitlines()[-1]), "bar": BARS[name]}
+    return {**entry, "command": f"python -m {module}", "seconds": round(time.monotonic() - began)}
+
+
+def main(path=Path("perf.json")):
+    """Runs the measures one after the other, and keeps each entry as soon as it is there."""
+    entries = json.loads(path.read_text()) if path.is_file() else []
+    kept = {entry["name"] for entry in entries}
+    if kept >= BARS.keys():
+        entries, kept = [], set()
+    failed = []
+    for name in (name for name in BARS if name not in kept):
+        if entry := measure(name):
+            entries.append(entry)
+            path.write_text(json.dumps(entries, indent=2) + "\n")
+        else:
+            failed.append(name)
     table = Table("name", "ours", "reference", "ratio", "bar", "", "unit", "note")
     for entry in entries:
         numbers = (f"{entry[key]:.3g}" for key in ("ours", "reference", "ratio", "bar"))
         met = "met" if entry["ratio"] >= entry["bar"] else "missed"
         table.add_row(entry["name"], *numbers, met, entry["unit"], entry["note"])
     Console().print(table)
+    if failed:
+        sys.exit(f"failed: {', '.join(failed)}")
     sys.exit(any(entry["ratio"] < entry["bar"] for entry in entries))
 
 
