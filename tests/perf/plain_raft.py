@@ -184,7 +184,9 @@ def train(model, tokenizer, kept, settings, target):
     rows = []
     for answer in kept:
         reply = {"role": "assistant", "content": answer.text.strip()}
-        example = encode_example(tokenizer, [*answer.problem.turns(), reply], settings.max_length)
+        # As ours, without the starter code: the seconds of both are compared by trained token.
+        turns, given = [*answer.problem.turns(), reply], answer_start(answer.problem)
+        example = encode_example(tokenizer, turns, settings.max_length, given)
         assert example is not None
         pairs = zip(example.input_ids, example.trained, strict=True)
         labels = [token if learned else -100 for token, learned in pairs]
