@@ -190,9 +190,6 @@ def extract(completion: str, language: str | None, wanted: Wanted = PROGRAM) -> 
     known = [(block, lang) for block in filled if (lang := _language(block, language))]
     known = known[-MOST_BLOCKS:]
     codes = [block.code for block, _ in known]
-    if len(known) == 1:
-        ((block, lang),) = known
-        return Extracted(_complete(codes, 0, lang, wanted), lang, block.tag)
     if not wanted.names:
         codes = _with_steps(codes, [lang for _, lang in known])
     defined = [_defines(block.code, lang, wanted) for block, lang in known]
