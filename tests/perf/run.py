@@ -48,8 +48,9 @@ def measure(name):
     return {**entry, "command": f"python -m {module}", "seconds": round(time.monotonic() - began)}
 
 
-def main(path=Path("perf.json")):
+def main():
     """Runs the measures one after the other, and keeps each entry as soon as it is there."""
+    path = Path("perf.json")
     entries = json.loads(path.read_text()) if path.is_file() else []
     kept = {entry["name"] for entry in entries}
     if kept >= BARS.keys():
