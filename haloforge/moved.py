@@ -89,6 +89,7 @@ NAMES = {
     "raft.difficulty.set_torn_aside": "raft.difficulty.repair_rates",
     "raft.scan.Survey": "raft.scan.Scan",
     "raft.scan.read_batches": "store.reader.read_batches",
+    "report.page.words.plural": "console.names.plural",
     "runtime.sampling.ProcessDiedError": "runtime.judging.ProcessDiedError",
     "runtime.sampling.judged_rows": "runtime.judging.judged_rows",
     "stages.references.Proof": "stages.references.ReferenceResult",

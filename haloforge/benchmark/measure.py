@@ -11,7 +11,7 @@ from haloforge.benchmark.exports import export_for_harness, export_samples
 from haloforge.benchmark.results import RESULTS, Result, Throughput, alike, read_result
 from haloforge.benchmark.scoring import benchmark_sampling, score
 from haloforge.config import Settings, save_settings
-from haloforge.console.names import at_fault
+from haloforge.console.names import at_fault, plural
 from haloforge.errors import InputError
 from haloforge.model.card import add_results
 from haloforge.model.policy import Policy
@@ -74,11 +74,13 @@ def benchmark(
     title = f"benchmark {policy.name}"
     if excluded:
         identity["excluded"] = excluded
-        session.report.say(f"{title}: {excluded} problems left out, as {chosen.exclude} says")
+        session.report.say(
+            f"{title}: {plural(excluded, 'problem')} left out, as {chosen.exclude} says"
+        )
     if suite:
         session.report.say(
             f"{title}: {suite['title']} ({suite['version']}; {suite['licence']}), "
-            f"{len(problems)} problems, prompt style {suite['prompt_style']}, protocol "
+            f"{plural(len(problems), 'problem')}, prompt style {suite['prompt_style']}, protocol "
             f"{settings.benchmark.protocol}"
         )
     run = open_run(output, identity, fresh, noted)
@@ -224,7 +226,7 @@ def _title(result: Result) -> str:
     missing = "" if result.complete else f" Incomplete: {result.infra_errors} samples were lost."
     missing += f" Left out: {at_fault(result.at_fault)}." if result.at_fault else ""
     return (
-        f"{result.problems} problems of `{Path(chosen.prompts).name}`{left_out}, "
-        f"{result.samples} samples each at temperature {chosen.temperature:g}{protocol}; "
-        f"mean over problems with its 95% interval.{missing}"
+        f"{plural(result.problems, 'problem')} of `{Path(chosen.prompts).name}`{left_out}, "
+        f"{plural(result.samples, 'sample')} each at temperature {chosen.temperature:g}"
+        f"{protocol}; mean over problems with its 95% interval.{missing}"
     )

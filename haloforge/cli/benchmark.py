@@ -15,6 +15,7 @@ from haloforge.cli.options import (
     settings_of,
     shared_options,
 )
+from haloforge.console.names import plural
 from haloforge.console.output import json_option, show
 
 if TYPE_CHECKING:
@@ -173,7 +174,7 @@ def _plan(settings: "Settings", folders: Mapping[str, Path], fresh: bool) -> str
         settings = as_begun(settings, next(iter(folders.values())))
     chosen, sampling = with_protocol(settings).benchmark, benchmark_sampling(settings)
     return (
-        f"benchmark: {chosen.prompts}, {chosen.samples} samples a problem, "
+        f"benchmark: {chosen.prompts}, {plural(chosen.samples, 'sample')} a problem, "
         f"k {','.join(map(str, chosen.k))}, temperature {sampling.temperature:g}, "
         f"at most {sampling.max_tokens} tokens, into {', '.join(map(shown, folders.values()))}"
     )

@@ -10,6 +10,7 @@ import click
 from haloforge.cli.data_generate import generate_command
 from haloforge.cli.data_tools import prompts_command, show_command, split_command
 from haloforge.cli.options import FILE, PLACE, purpose_option, settings_of, shared_options
+from haloforge.console.names import plural
 from haloforge.console.output import json_option, show, standard_output, to_stderr
 
 if TYPE_CHECKING:
@@ -159,7 +160,7 @@ def _summary(done: "Prepared") -> str:
     lines = [f"{done.output}: {done.rows} {what} of {done.read} rows"]
     lines += [f"  {count} not there: {reason}" for reason, count in done.left_out.items()]
     if done.test_output:
-        lines.append(f"{done.test_output}: {done.test_rows} problems held out")
+        lines.append(f"{done.test_output}: {plural(done.test_rows, 'problem')} held out")
     elif (other := done.output.with_name(TEST_FILE)).exists():
         lines.append(f"{other}: of another run; this one holds nothing out")
     if untested := untested_warning(done.untested, done.rows + done.test_rows):

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from haloforge.cli.options import FILE, LOCAL, PLACE, setting, settings_of, shared_options
+from haloforge.console.names import plural
 from haloforge.console.output import json_option, show
 
 if TYPE_CHECKING:
@@ -94,7 +95,8 @@ def _references(
 
     def text() -> str:
         lines = [proofs_table([*failed, *lost])] if failed or lost else []
-        lines.append(f"{len(problems)} problems, {len(results)} solutions: {len(failed)} fail")
+        checked = f"{plural(len(problems), 'problem')}, {plural(len(results), 'solution')}"
+        lines.append(f"{checked}: {len(failed)} fail")
         lines += [f"Ids of the problems that fail: {output}"] if output is not None else []
         return "\n".join(lines)
 

@@ -1,4 +1,4 @@
-"""Problem ids in a line of text."""
+"""Counts and problem ids in a line of text."""
 
 from collections.abc import Collection
 from itertools import islice
@@ -6,6 +6,11 @@ from itertools import islice
 from haloforge.console.sanitize import one_line
 
 _SHOWN = 12
+
+
+def plural(number: int, what: str) -> str:
+    """`1 sample`, `2 samples`."""
+    return f"{number:,} {what}{'' if number == 1 else 's'}"
 
 
 def few(names: Collection[str]) -> str:
@@ -16,6 +21,5 @@ def few(names: Collection[str]) -> str:
 
 def at_fault(problems: Collection[str], samples: int = 0) -> str:
     """`3 samples of 2 problems whose own tests are at fault: a, b`; `samples` may be left out."""
-    of = f"{samples:,} sample{'s' * (samples != 1)} of " if samples else ""
-    plural = "s" * (len(problems) != 1)
-    return f"{of}{len(problems):,} problem{plural} whose own tests are at fault: {few(problems)}"
+    of = f"{plural(samples, 'sample')} of " if samples else ""
+    return f"{of}{plural(len(problems), 'problem')} whose own tests are at fault: {few(problems)}"

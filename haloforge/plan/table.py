@@ -5,6 +5,7 @@ from itertools import groupby
 from typing import Any
 
 from haloforge.config import Settings
+from haloforge.console.names import plural
 from haloforge.plan.datasheet import GPU
 from haloforge.plan.fit import Plan
 from haloforge.plan.hours import Stage
@@ -66,7 +67,7 @@ def _seats(seats: Seats, found: Plan) -> str:
         ("verifier", seats.verifiers, f"{found.fleet.cpus_per_actor:.2g} CPUs"),
     ]
     parts = [
-        f"{'up to ' * (name == 'verifier')}{count} {name}{'s' * (count > 1)} of {each}"
+        f"{'up to ' * (name == 'verifier')}{plural(count, name)} of {each}"
         for name, count, each in booked
         if count
     ]

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any, Self
 import ray
 
 from haloforge.config import Settings
+from haloforge.console.names import plural
 from haloforge.console.progress import Report
 from haloforge.console.quiet import (
     cluster_errors_to_stderr,
@@ -273,13 +274,13 @@ class Session:
     def _shares(self, pool: EnginePool) -> str:
         """How the run uses the GPUs and CPUs that Ray has, in a line."""
         place, total, rows = self.placement, ray.cluster_resources(), self.settings.train.batch_size
-        how = (
-            f" and {place.trainers} trainers {'take turns on' if place.engines_sleep else 'divide'}"
-        )
+        engines = f"{place.engines} engines, each" if place.engines != 1 else "1 engine"
+        verb = "take turns on" if place.engines_sleep else "divide"
+        how = f"and {plural(place.trainers, 'trainer')} {verb}" if place.gpus_per_trainer else "on"
         line = (
-            f"placement: {place.engines} engines, each for {pool.max_num_seqs:,} answers at once,"
-            f"{how if place.gpus_per_trainer else ' on'} {total['GPU']:g} GPUs; up to "
-            f"{self.fleet.max_actors} verifiers on {total['CPU']:g} CPUs"
+            f"placement: {engines} for {pool.max_num_seqs:,} answers at once, {how} "
+            f"{plural(int(total['GPU']), 'GPU')}; up to "
+            f"{plural(self.fleet.max_actors, 'verifier')} on {total['CPU']:g} CPUs"
         )
         sharing = place.engines if place.engines_sleep else place.trainers
         if (rows or ROWS_OF_GPU) >= ROWS_OF_GPU * sharing or not place.gpus_per_trainer:

@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Sequence
 
 from haloforge.config import Settings
+from haloforge.console.names import plural
 from haloforge.errors import InputError
 from haloforge.model.bases import check_name
 from haloforge.observe.trackers import check_trackers
@@ -61,7 +62,7 @@ def check_benchmark(settings: Settings, models: Sequence[str] = ()) -> None:
     for k in chosen.k:
         if not 1 <= k <= chosen.samples:
             raise InputError(
-                f"k={k} cannot be estimated from {chosen.samples} samples a problem: "
+                f"k={k} cannot be estimated from {plural(chosen.samples, 'sample')} a problem: "
                 "raise --samples or lower --k"
             )
     check_problems(settings, problems_to_measure(settings).problems)

@@ -59,6 +59,12 @@ def test_shares_of_what_went_wrong():
     }
 
 
+def test_the_table_counts_one_problem_and_one_sample_in_the_singular():
+    once = load_settings(None, {"benchmark.samples": 1, "benchmark.k": [1]})
+    found = score(POLICY, problems(1), [judged(0, 0, "passed")], once)
+    assert "1 problem, 1 sample each" in results_table({"toy": found})
+
+
 def test_a_failure_of_ours_lowers_no_score_and_shows():
     found = result([judged(0, 0, "passed"), judged(0, 1, "infra_error")])
     assert found.measures["pass@1"].mean == 1.0

@@ -111,8 +111,7 @@ def test_a_benchmark_has_all_gpus(eight_gpus, monkeypatch):
     session = Session(settings, trains=False)
     assert (session.placement.engines, session.placement.gpus_per_engine) == (1, 8)
     assert session._shares(pool_of([None], 256)) == (
-        "placement: 1 engines, each for 256 answers at once, on 8 GPUs; up to 80 verifiers on 96 "
-        "CPUs"
+        "placement: 1 engine for 256 answers at once, on 8 GPUs; up to 80 verifiers on 96 CPUs"
     )
     with pytest.raises(ResourceError, match=r"9 GPUs, Ray has 8: lower .* or train.workers$"):
         _ = Session(settings).placement

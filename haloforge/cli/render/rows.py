@@ -15,6 +15,7 @@ from rich.syntax import Syntax
 from rich.text import Text
 
 from haloforge.cli.render.tables import columns
+from haloforge.console.names import plural
 from haloforge.console.sanitize import one_line, visible
 from haloforge.data.prepare import Preview
 from haloforge.data.show import Shown, num_tests
@@ -114,7 +115,7 @@ def _highlighted(code: str, tag: str) -> Text:
 def _print_tests(console: Console, row: dict[str, Any]) -> None:
     number, tests = num_tests(row), row.get("tests")
     entry = f", entry point {visible(_short(row['entry_point']))}" if "entry_point" in row else ""
-    _line(console, f"-- {number:,} test{'s' * (number != 1)}{entry}", "magenta")
+    _line(console, f"-- {plural(number, 'test')}{entry}", "magenta")
     for test in tests[:_SHOWN_TESTS] if isinstance(tests, list) else []:
         fields = test if isinstance(test, dict) else {"stdin": "?", "stdout": "?"}
         sides = (visible(_short(fields.get(side, ""))) for side in ("stdin", "stdout"))

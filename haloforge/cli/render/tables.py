@@ -13,7 +13,7 @@ from haloforge.benchmark.compare import Comparison, protocol_of
 from haloforge.benchmark.passk import Estimate
 from haloforge.benchmark.results import Result, faults_of
 from haloforge.benchmark.summary import Estimates, paired_differences, paired_name, signed
-from haloforge.console.names import at_fault, few
+from haloforge.console.names import at_fault, few, plural
 from haloforge.console.output import standard_output
 from haloforge.console.sanitize import one_line, visible
 from haloforge.schema import UNSCORED, Outcome, num_scored
@@ -107,8 +107,9 @@ def _facts(results: Mapping[str, Result]) -> list[str]:
     """How it was measured, and the outcomes of each model's samples."""
     first = next(iter(results.values()))
     lines = [
-        f"{first.problems} problems, {first.samples} samples each, temperature "
-        f"{first.settings.temperature:g}; mean over problems [95% interval by bootstrap]"
+        f"{plural(first.problems, 'problem')}, {plural(first.samples, 'sample')} each, "
+        f"temperature {first.settings.temperature:g}; "
+        "mean over problems [95% interval by bootstrap]"
     ]
     if protocol := _protocol(first):
         lines.append(protocol)

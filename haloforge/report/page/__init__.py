@@ -8,12 +8,12 @@ from typing import NamedTuple
 
 import jinja2
 
+from haloforge.console.names import plural
 from haloforge.errors import InputError
 from haloforge.report.page import facts, learning, measures, outcomes, timeline
 from haloforge.report.page.gather import gather, kind_of
 from haloforge.report.page.run import Run
 from haloforge.report.page.warnings import Caution, find_warnings
-from haloforge.report.page.words import plural
 from haloforge.store.layout import REPORT
 from haloforge.store.outputs import Outputs, written_as
 

@@ -8,6 +8,7 @@ from typing import Any
 from haloforge.benchmark.passk import Estimate
 from haloforge.benchmark.summary import paired_differences, signed
 from haloforge.config import Settings, by_dotted_name
+from haloforge.console.names import plural
 from haloforge.console.sanitize import visible
 from haloforge.console.secrets import redacted
 from haloforge.errors import InputError
@@ -16,7 +17,7 @@ from haloforge.report.page.measures import by_measure, measures_of
 from haloforge.report.page.run import Run
 from haloforge.report.page.svg import Table, by_column
 from haloforge.report.page.warnings import reasons_of
-from haloforge.report.page.words import NONE, duration, percent, plural
+from haloforge.report.page.words import NONE, duration, percent
 from haloforge.schema import Outcome
 
 KINDS = {
@@ -80,13 +81,13 @@ def _sizes(run: Run, section: str) -> list[str]:
     """How much data a section's stage used."""
     if section == "benchmark" and run.results:
         first = next(iter(run.results.values()))
-        return [f"{first.problems:,} problems", f"{first.samples} samples each"]
+        return [plural(first.problems, "problem"), f"{plural(first.samples, 'sample')} each"]
     if section == "raft":
         plan = mapping(run.cycles[-1].record.get("plan")) if run.cycles else {}
         settings = mapping(run.settings.get("raft"))
         samples = settings.get("samples_per_prompt")
         each = "samples each on average" if settings.get("adaptive") else "samples each"
-        problems = [f"{plan['problems']:,} problems"] if "problems" in plan else []
+        problems = [plural(plan["problems"], "problem")] if "problems" in plan else []
         return [*problems, *([f"{samples} {each}"] if samples else [])]
     rows = [training.facts.get("rows") for training in run.trainings if training.name == "SFT"]
     return [f"{row:,} conversations" for row in rows if isinstance(row, int)]

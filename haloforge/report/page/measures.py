@@ -3,10 +3,11 @@
 from collections.abc import Mapping
 
 from haloforge.benchmark.results import Result
+from haloforge.console.names import plural
 from haloforge.report.page import svg
 from haloforge.report.page.run import Run
 from haloforge.report.page.svg import Plot, Table
-from haloforge.report.page.words import interval, percent, plural
+from haloforge.report.page.words import interval, percent
 
 
 def measured(run: Run) -> Plot | None:

@@ -6,14 +6,14 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple
 
 from haloforge.benchmark.results import faults_of
-from haloforge.console.names import at_fault
+from haloforge.console.names import at_fault, plural
 from haloforge.console.sanitize import visible
 from haloforge.raft.health import FEW_STEPS, warnings
 from haloforge.report.page.activity import restarts
 from haloforge.report.page.columns import Counts
 from haloforge.report.page.files import number
 from haloforge.report.page.run import Run
-from haloforge.report.page.words import listed, percent, plural
+from haloforge.report.page.words import listed, percent
 from haloforge.schema import Outcome
 
 _RAN = (

@@ -52,11 +52,6 @@ def listed(names: Sequence[str]) -> str:
     return " and ".join(filter(None, (", ".join(names[:-1]), *names[-1:])))
 
 
-def plural(number: int, what: str) -> str:
-    """`1 sample`, `2 samples`."""
-    return f"{number:,} {what}{'' if number == 1 else 's'}"
-
-
 def course(
     values: Sequence[float | None], shown: Callable[..., str] = percent, *digits: int
 ) -> str:
