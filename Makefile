@@ -23,7 +23,7 @@ endif
 # anew.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: venv demo demo-full demo-seeds study test test-all test-gpu lint perf chaos soak clean requirements
+.PHONY: venv demo demo-full demo-seeds study test test-all test-gpu test-gpu-pins lint perf chaos soak clean requirements
 
 venv: $(STAMP)
 
@@ -39,7 +39,7 @@ $(STAMP): $(PINS) pyproject.toml
 	@$(if $(filter-out $(STAMP),$(wildcard $(VENV)/installed-*)),rm -rf $(VENV))
 	@sh cluster/venv.sh $(VENV)
 	@[ -t 2 ] || quiet=--quiet; \
-	$(BIN)/uv pip install $$quiet --python $(BIN)/python --no-deps $(TORCH) --compile-bytecode \
+	$(BIN)/uv pip install $$quiet --python $(BIN)/python --no-deps $(TORCH) $(ONLY_PINS) --compile-bytecode \
 	  --build-constraints $(PINS) --require-build-hashes --requirement $(PINS) --editable .
 	@rm -f $(VENV)/installed-*
 	@pwd -P >$@
@@ -76,6 +76,13 @@ test-all: $(STAMP)
 test-gpu:
 	$(BIN)/halo-forge doctor --run
 
+# Runs the libraries of the GPU pins as far as they go without a GPU. They get an environment of their
+# own (9 GB), from which anything that is not pinned is removed.
+GPU_VENV := .venv-gpu
+test-gpu-pins:
+	$(MAKE) venv STACK=gpu VENV=$(GPU_VENV) ONLY_PINS="--exact --requirement cluster/requirements-uv.txt"
+	$(GPU_VENV)/bin/python -m pytest tests/gpu_pins
+
 lint: $(STAMP)
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
@@ -99,7 +106,7 @@ soak: $(STAMP)
 
 # What the targets above made. Runs stay: they hold trained models.
 clean:
-	rm -rf $(VENV) build perf.json haloforge.egg-info .pytest_cache .mypy_cache .ruff_cache .import_linter_cache
+	rm -rf $(VENV) $(GPU_VENV) build perf.json haloforge.egg-info .pytest_cache .mypy_cache .ruff_cache .import_linter_cache
 
 # Resolves the complete pins again, after a change in pyproject.toml or cluster/*.in, with the hashes
 # of their wheels, and looks that each has a wheel for every Python and machine; what has none for ARM
@@ -112,7 +119,8 @@ COMPILE = $(BIN)/uv pip compile pyproject.toml --quiet --extra dev \
 LOCK = $(BIN)/uv pip compile - --quiet --no-deps --universal --python-version 3.11 --format pylock.toml
 LOOK = $(BIN)/uv pip install --quiet --dry-run --no-deps --only-binary :all: --target build/none
 requirements:
-	$(COMPILE) --extra cpu $(TORCH) --output-file cluster/requirements-cpu.txt
+	$(COMPILE) --extra cpu --override cluster/overrides-cpu.in $(TORCH) \
+	  --output-file cluster/requirements-cpu.txt
 	$(COMPILE) --extra gpu --output-file cluster/requirements-gpu.txt
 	for pins in cluster/requirements-*.txt; do \
 	  grep -o "^[^ ]*==[^ +]*" $$pins | $(LOCK) | $(BIN)/python cluster/hashes.py $$pins || exit 1; \

@@ -52,3 +52,19 @@ def make_nvml(folder, gpus=1, driver="580.65.06", free_gb=80, error=0):
     command += [f"-D{name}={value}" for name, value in facts.items()]
     subprocess.run(command, input=_SOURCE, text=True, check=True)
     return {"LD_LIBRARY_PATH": str(folder)}
+
+
+# What vLLM's extensions link against.
+_DRIVER_CALLS = """
+CtxGetCurrent CtxSetCurrent DeviceGetAttribute DevicePrimaryCtxRetain GetErrorString
+GetProcAddress_v2 MemAddressFree MemAddressReserve MemCreate MemGetAllocationGranularity MemMap
+MemRelease MemSetAccess MemUnmap PointerGetAttribute TensorMapEncodeTiled
+"""
+
+
+def make_libcuda(folder):
+    """A `libcuda` in `folder` whose every call answers that there is no device."""
+    no_device = 100
+    calls = (f"int cu{name}(void) {{ return {no_device}; }}\n" for name in _DRIVER_CALLS.split())
+    command = ["gcc", "-x", "c", "-", "-shared", "-fPIC", "-o", f"{folder}/libcuda.so.1"]
+    subprocess.run(command, input="".join(calls), text=True, check=True)

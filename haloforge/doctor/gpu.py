@@ -13,6 +13,8 @@ from pathlib import Path
 
 from haloforge.config import Settings
 from haloforge.doctor.finding import Check, Finding, fault, ok, warning
+from haloforge.doctor.gpu_imports import check_imports
+from haloforge.doctor.software import ENGINES, installed
 from haloforge.model.precision import torch_build
 from haloforge.runtime.driver import GB, LIBRARY, LOADED, Driver, Gpu, ask_driver
 
@@ -46,6 +48,8 @@ def gpu_checks(driver: Driver | None, settings: Settings, here: bool) -> dict[st
     if driver is not None and driver.gpus:
         checks["gpu torch"] = partial(check_torch, driver)
         checks["gpu memory"] = partial(check_gpu_memory, driver.gpus)
+        if installed(ENGINES["gpu"]):
+            checks["gpu imports"] = partial(check_imports, GPU_STACK)
         checks["python headers"] = check_headers
         if here:
             checks["gpu plan"] = partial(check_plan, driver.gpus, settings)

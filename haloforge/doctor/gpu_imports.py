@@ -1,0 +1,91 @@
+"""Imports what engines, trainers and servers import on a GPU.
+
+vLLM imports much of this only after it has loaded and compiled a model, and none of it on a CPU.
+Run as a module, it prints the imports that fail as a JSON object.
+"""
+
+import importlib
+import json
+import subprocess
+import sys
+
+from haloforge.doctor.finding import Finding, fault, ok, reason
+
+MODULES = {
+    "worker": (
+        "vllm.v1.engine.async_llm",
+        "vllm.v1.engine.core",
+        "vllm.v1.worker.gpu_worker",
+        "vllm.model_executor.model_loader.reload",
+        "vllm.model_executor.models.llama",
+        "vllm.model_executor.models.qwen2",
+    ),
+    "model runners": (
+        "vllm.v1.worker.gpu.model_runner",
+        "vllm.v1.worker.gpu_model_runner",
+        "vllm.v1.attention.backends.flash_attn",
+        "vllm.compilation.backends",
+        "vllm.compilation.passes.pass_manager",
+    ),
+    "warm-up": (
+        "vllm.model_executor.warmup.kernel_warmup",
+        "vllm.model_executor.warmup.minimax_m3_msa_warmup",  # for every model; needs torchvision
+    ),
+    "sleep": ("vllm.cumem_allocator", "vllm.device_allocator.cumem"),
+    "LoRA": (
+        "vllm.lora.worker_manager",
+        "vllm.lora.punica_wrapper.punica_gpu",
+        "vllm.lora.ops.triton_ops",
+    ),
+    "tensor parallelism": (
+        "vllm.v1.executor.multiproc_executor",
+        "vllm.distributed.device_communicators.cuda_communicator",
+        "vllm.distributed.device_communicators.custom_all_reduce",
+        "vllm.distributed.device_communicators.flashinfer_all_reduce",
+        "vllm.distributed.device_communicators.pynccl",
+        "vllm.distributed.device_communicators.symm_mem",
+    ),
+    "trainer": ("haloforge.train.engine", "haloforge.train.loop", "haloforge.train.trainer"),
+    "server": (
+        "vllm.v1.executor.ray_executor",
+        "ray.llm._internal.serve.engines.vllm.vllm_engine",
+        "haloforge.serve.app",
+    ),
+}
+"""The modules of each part of a run."""
+_TIMEOUT_S = 300.0
+
+
+def failed_imports() -> dict[str, str]:
+    """Imports all MODULES in this process, and returns the error of each that fails."""
+    from haloforge.rollout.vllm_engine import prepare_process
+
+    prepare_process(None)
+    errors = {}
+    for name in (name for names in MODULES.values() for name in names):
+        try:
+            importlib.import_module(name)
+        except Exception as error:  # a library may raise anything while it is imported
+            errors[name] = reason(error)
+    return errors
+
+
+def check_imports(advice: str) -> Finding:
+    """Tries the imports in another process. `advice` says how to install the GPU pins."""
+    name, command = "gpu imports", [sys.executable, "-m", __name__]
+    try:
+        done = subprocess.run(command, capture_output=True, text=True, timeout=_TIMEOUT_S)
+        errors = json.loads((done.stdout.strip().splitlines() or [""])[-1])
+    except subprocess.TimeoutExpired:
+        return fault(name, f"the imports did not end in {_TIMEOUT_S:.0f} s")
+    except ValueError:
+        lines = done.stderr.strip().splitlines() or [f"exit code {done.returncode}"]
+        return fault(name, f"the imports crashed: {lines[-1]}", advice)
+    for part, modules in MODULES.items():
+        if failed := next((each for each in modules if each in errors), None):
+            return fault(name, f"{part}: {failed} cannot be imported: {errors[failed]}", advice)
+    return ok(name, f"everything that these parts need can be imported: {', '.join(MODULES)}")
+
+
+if __name__ == "__main__":
+    print(f"\n{json.dumps(failed_imports())}")
