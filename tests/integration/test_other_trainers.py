@@ -52,3 +52,4 @@ def test_verl_hands_over_tests_as_text():
     tests = json.dumps({"inputs": ["1", "5"], "outputs": ["2", "6"]})
     assert compute_score("any", "```python\nprint(int(input()) + 1)\n```", tests) == 1.0
     assert compute_score("any", "```python\nprint(2)\n```", tests) == 0.7
+    assert dict(compute_score("any", "```python\nprint(2)\n```", tests)) == {"score": 0.7, "acc": 0}

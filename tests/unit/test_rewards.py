@@ -1,7 +1,10 @@
 """The reward of every outcome, and sources that silence the compiler."""
 
+import pickle
+
 import pytest
 
+from haloforge.rewards.verl import Score
 from haloforge.schema import Outcome
 from haloforge.verify.rewards import reward, silences_warnings
 
@@ -125,3 +128,11 @@ def test_honest_sources_do_not_silence(code):
 )
 def test_rust_and_java_silence_by_attributes(language, code, silent):
     assert silences_warnings(code, language) == silent
+
+
+def test_the_score_for_verl_is_a_dict_that_still_works_as_a_number():
+    score = pickle.loads(pickle.dumps(Score(score=0.7, acc=0.0)))
+    assert isinstance(score, dict) and score == {"score": 0.7, "acc": 0.0}
+    assert (score, float(score), score[0], f"{score:.2f}") == (0.7, 0.7, 0.7, "0.70")
+    assert (sum([score, score]), 1 - score, max(score, 0.5)) == pytest.approx((1.4, 0.3, 0.7))
+    assert score < 1 and score != 1 and not Score(score=0.0, acc=0.0)
