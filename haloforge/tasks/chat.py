@@ -1,7 +1,9 @@
 """Chat text and tokens: parses ChatML, renders prompts, encodes training examples."""
 
+import json
 import re
 from functools import lru_cache
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from haloforge.schema import Message
@@ -179,6 +181,21 @@ def end_of_turn_ids(tokenizer: "PreTrainedTokenizerBase") -> list[int]:
     return ids
 
 
+def trained_end_id(tokenizer: "PreTrainedTokenizerBase", folder: Path) -> int:
+    """The token that the model in `folder` is trained to end an answer with.
+
+    It is the template's end of turn if the model stops at that by its own configuration, and the
+    eos token otherwise. A base model may come with a template whose tokens it was never trained on,
+    and LoRA, which leaves the output layer frozen, cannot teach it to write those.
+    """
+    end_of_turn, *eos = end_of_turn_ids(tokenizer)
+    paths = (folder / "generation_config.json", folder / "config.json")
+    configs = (json.loads(path.read_text()) for path in paths if path.is_file())
+    stops = next((each["eos_token_id"] for each in configs if "eos_token_id" in each), None)
+    known = end_of_turn in (stops if isinstance(stops, list) else [stops])
+    return end_of_turn if known or not eos else eos[0]
+
+
 def _as_told(told: str, answer: str, end: str) -> str:
     """`answer` with the white space, or the channel, that the template puts around it: `told`
     begins with that, up to `end`. Unchanged where the template rewrites it."""
@@ -197,6 +214,7 @@ def encode_example(
     answer_start: str = "",
     last_only: bool = False,
     thoughts: bool = True,
+    end_id: int | None = None,
 ) -> Encoded | None:
     """Tokens of a conversation that ends with an assistant's answer, cut at `max_length`.
 
@@ -206,12 +224,14 @@ def encode_example(
     that answer and all before it are masked: the model never writes the rewritten text. White space
     around it, and the channel of gpt-oss, are as the template has them. Not trained on are answers
     of weight 0. None where the last answer is empty or no trained token is left.
+    `end_id` replaces the last end of turn (see `trained_end_id`); earlier ones are then masked.
     Raises ValueError where the last turn is not an assistant's.
     """
     if not messages or messages[-1]["role"] != "assistant":
         raise ValueError("expected the last message to have role 'assistant'")
     end_of_turn = end_of_turn_ids(tokenizer)[0]
     end = str(tokenizer.convert_ids_to_tokens(end_of_turn))
+    end_id = end_of_turn if end_id is None else end_id
     answers = [index for index, turn in enumerate(messages) if turn["role"] == "assistant"]
     answers = answers[-1:] if last_only else answers
     prompts = [render(tokenizer, messages[:index], generation_prompt=True) for index in answers]
@@ -231,9 +251,9 @@ def encode_example(
         # The model's text is encoded separately, as it was sampled: no token spans the two.
         masked = _ids(tokenizer, prompt.removeprefix(text)) + _ids(tokenizer, given)
         answer = _ids(tokenizer, content.removeprefix(given))
-        ids += [*masked, *answer, end_of_turn]
+        ids += [*masked, *answer, end_id if index == answers[-1] else end_of_turn]
         learnt = bool(answer) and messages[index].get("weight") != "0"
-        trained += [False] * len(masked) + [learnt] * (len(answer) + 1)
+        trained += [False] * len(masked) + [learnt] * len(answer) + [learnt and ids[-1] == end_id]
         text = prompt + content + end
     if not answer or not any(trained[:max_length]):
         return None

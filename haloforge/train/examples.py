@@ -104,7 +104,9 @@ def encode_rows(
     first = list(islice(stream, 2))
     if not first:
         raise InputError(f"nothing to {purpose} on: there are no rows")
-    options = base_path, max_length, places, thoughts
+    folder = places.here(base_path)
+    end_id = chat.trained_end_id(chat.tokenizer_in(str(folder)), folder)
+    options = _Options(base_path, max_length, places, thoughts, end_id)
     if len(first) == 1:
         encoded = [_encode(first[0], options)]
     else:
@@ -112,7 +114,7 @@ def encode_rows(
         from ray.exceptions import RayError
 
         # In a list, or Ray would load it anew for each task.
-        tokenizer = [ray.put(chat.tokenizer_in(str(places.here(base_path))))]
+        tokenizer = [ray.put(chat.tokenizer_in(str(folder)))]
         steering = {"num_cpus": cpus_per_task, "scheduling_strategy": "SPREAD"}
         task = ray.remote(num_returns=2, **steering)(_encode)
         refs = [task.remote(chunk, options, tokenizer) for chunk in chain(first, stream)]
@@ -139,12 +141,23 @@ class _Index(NamedTuple):
     rows: pa.Table
 
 
+class _Options(NamedTuple):
+    """Arguments of `encode_chunk`."""
+
+    base_path: Path
+    max_length: int
+    places: Places
+    thoughts: bool
+    end_id: int
+
+
 def _encode(
-    chunk: pa.Table, options: tuple[Any, ...], tokenizer: Sequence[Any] = ()
+    chunk: pa.Table, options: _Options, tokenizer: Sequence[Any] = ()
 ) -> tuple[_Index, pa.Table]:
     """What `encode_chunk` returns, and before it a part for the driver. `tokenizer` has a reference
     to one, for nodes without the model."""
-    table = encode_chunk(chunk, *options, *map(_shared, tokenizer))
+    shared = _shared(tokenizer[0]) if tokenizer else None
+    table = encode_chunk(chunk, tokenizer=shared, **options._asdict())
     return _Index(chunk.num_rows, table.select([name for name, _ in _ROW_FIELDS])), table
 
 
@@ -170,9 +183,10 @@ def encode_chunk(
     places: Places = HERE,
     thoughts: bool = True,
     tokenizer: "PreTrainedTokenizerBase | None" = None,
+    end_id: int | None = None,
 ) -> pa.Table:
     """A table of `_ENCODED`, without rows whose answer does not fit; invalid ones have a
-    `fault`."""
+    `fault`. Answers end with `end_id`, by default the template's end of turn."""
     tokenizer = tokenizer or chat.tokenizer_in(str(places.here(base_path)))
     encoded_rows: list[dict[str, Any]] = []
     for number, text in zip(*(chunk[name].to_pylist() for name in ("number", "row")), strict=True):
@@ -181,10 +195,11 @@ def encode_chunk(
         try:
             if "token_ids" in row:
                 learned = learned_tokens(tokenizer, row, thoughts)
-                encoded = encode_sample(tokenizer, row, max_length, learned)
+                encoded = encode_sample(tokenizer, row, max_length, learned, end_id)
             else:
                 how = row.get("answer_start", ""), row.get("last_only", False), thoughts
-                encoded = chat.encode_example(tokenizer, row["messages"], max_length, *how)
+                turns = row["messages"]
+                encoded = chat.encode_example(tokenizer, turns, max_length, *how, end_id=end_id)
         except (ValueError, KeyError) as error:
             name = row.get("row_id", number + 1)
             fault = f"training row {name}: field 'messages': {error}"
@@ -221,6 +236,7 @@ def encode_sample(
     row: dict[str, Any],
     max_length: int,
     learned: Sequence[bool],
+    end_id: int | None = None,
 ) -> chat.Encoded | None:
     """The prompt (`prefix`, or `messages` and `answer_start`) and the `token_ids`, of which those
     that are `learned` are trained on.
@@ -238,7 +254,7 @@ def encode_sample(
         return None
     whole = row.get("end_of_turn") or not row.get("logprobs")
     if whole and answer[-1] not in ends:
-        answer, learned = [*answer, ends[0]], [*learned, True]
+        answer, learned = [*answer, ends[0] if end_id is None else end_id], [*learned, True]
     trained = ([False] * len(prompt) + [*learned])[:max_length]
     return chat.Encoded((prompt + answer)[:max_length], trained) if any(trained) else None
 

@@ -119,8 +119,9 @@ def blocks(text: str) -> list[Block]:
         info = match["info"].strip()
         if not info and match["before"].strip(" \t>"):
             opened.add(match["before"])
-        found.append(opened.block(closed=not info, end=start))
-        opened = _OpenBlock(match, next_line) if info else None
+        reopens = _names_language(info)
+        found.append(opened.block(closed=not reopens, end=start))
+        opened = _OpenBlock(match, next_line) if reopens else None
     if opened:
         found.append(opened.block(closed=False, end=len(text)))
     return found or [Block(tag, f"{code}\n", True) for tag, code in INLINE.findall(text)]
@@ -165,8 +166,10 @@ class _OpenBlock:
             return False
         if self.quote and last_triple[self.quote] > position:  # an example in a docstring
             return False
-        if info:  # the next block, this one unclosed
-            return not head.strip(" \t>") and language_of(tag_of(info)) is not None
+        if _names_language(info):  # the next block, this one unclosed
+            return not head.strip(" \t>")
+        if info and head.strip():  # at the start of a line, stray words may follow a closing fence
+            return False
         return bool(head.strip()) or len(head.expandtabs(TAB)) <= self.deepest
 
     def block(self, closed: bool, end: int) -> Block:
@@ -198,6 +201,10 @@ def _without_margin(line: str, margin: str) -> str:
 def tag_of(info: str) -> str:
     """The language in the info string of a fence."""
     return info.strip("{} ").split(" ", 1)[0].split("{", 1)[0].rstrip(",:")
+
+
+def _names_language(info: str) -> bool:
+    return bool(info) and language_of(tag_of(info)) is not None
 
 
 def _is_code(rest: str) -> bool:
