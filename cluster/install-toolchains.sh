@@ -1,12 +1,13 @@
 #!/bin/sh
 # Installs what haloforge needs of Debian or Ubuntu: compilers, the sandbox's programs, what `make
-# venv` and vLLM ask for (on GPUs Triton compiles against Python's headers), and rsync, by which `ray
-# up` brings files. Run it on every node, as root or as a user with sudo; running it again
-# changes nothing.
+# venv` and vLLM ask for (on GPUs Triton compiles against Python's headers), rsync, by which `ray up`
+# brings files, and the RDMA libraries, without which NCCL uses TCP between nodes. Run it on every
+# node, as root or as a user with sudo; running it again changes nothing.
 set -eu
 
 packages="make gcc g++ mold clang gcc-mingw-w64-x86-64 g++-mingw-w64-x86-64 rustc golang-go nodejs
-default-jdk-headless python3-dev python3-venv bubblewrap util-linux libnuma1 rsync"
+default-jdk-headless python3-dev python3-venv bubblewrap util-linux libnuma1 rsync
+libibverbs1 ibverbs-providers"
 
 missing=""
 for package in $packages; do

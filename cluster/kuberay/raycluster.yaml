@@ -62,8 +62,33 @@ spec:
               envFrom: *secrets
               securityContext: *confined
               resources:
-                requests: {cpu: "8", memory: 96Gi, nvidia.com/gpu: "1"}
-                limits: {cpu: "8", memory: 96Gi, nvidia.com/gpu: "1"}
+                requests: {cpu: "8", memory: 96Gi, nvidia.com/gpu: "1", ephemeral-storage: 50Gi}
+                limits: {cpu: "8", memory: 96Gi, nvidia.com/gpu: "1", ephemeral-storage: 50Gi}
+              volumeMounts: *mounts
+          volumes: *volumes
+          tolerations:
+            - {key: nvidia.com/gpu, operator: Exists, effect: NoSchedule}
+    # Whole nodes of eight GPUs, for a 32B model. To use them, raise maxReplicas here, and set both
+    # limits of the group above to 0.
+    - groupName: eight-gpus
+      replicas: 0
+      minReplicas: 0
+      maxReplicas: 0
+      idleTimeoutSeconds: 1800
+      rayStartParams:
+        object-store-memory: "8589934592"
+      template:
+        spec:
+          securityContext: *user
+          containers:
+            - name: ray-worker
+              image: registry.example.com/haloforge-gpu:0.1.0
+              env: *cache
+              envFrom: *secrets
+              securityContext: *confined
+              resources:
+                requests: {cpu: "88", memory: 512Gi, nvidia.com/gpu: "8", ephemeral-storage: 200Gi}
+                limits: {cpu: "88", memory: 512Gi, nvidia.com/gpu: "8", ephemeral-storage: 200Gi}
               volumeMounts: *mounts
           volumes: *volumes
           tolerations:

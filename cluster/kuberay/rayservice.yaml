@@ -76,8 +76,8 @@ spec:
                 envFrom: *secrets
                 securityContext: *confined
                 resources:
-                  requests: {cpu: "8", memory: 96Gi, nvidia.com/gpu: "1"}
-                  limits: {cpu: "8", memory: 96Gi, nvidia.com/gpu: "1"}
+                  requests: {cpu: "8", memory: 96Gi, nvidia.com/gpu: "1", ephemeral-storage: 50Gi}
+                  limits: {cpu: "8", memory: 96Gi, nvidia.com/gpu: "1", ephemeral-storage: 50Gi}
                 volumeMounts: *mounts
             volumes: *volumes
             tolerations:
