@@ -149,7 +149,9 @@ def sft(config: str | Path | None = None, fresh: bool = False, **settings: Any) 
     chosen = _settings("sft", config, settings)
     check_sft(chosen)
     with let_go(), leases_returned(), Session(chosen) as session:
-        return shown(sft(session, session.policy(None), run_folder(chosen.sft.output), fresh).name)
+        output = run_folder(chosen.sft.output)
+        session.resumes = None if fresh else output
+        return shown(sft(session, session.policy(None), output, fresh).name)
 
 
 def raft(config: str | Path | None = None, fresh: bool = False, **settings: Any) -> str:
@@ -164,8 +166,10 @@ def raft(config: str | Path | None = None, fresh: bool = False, **settings: Any)
     chosen = _settings("raft", config, settings)
     check_raft(chosen)
     with let_go(), leases_returned(), Session(chosen) as session:
+        output = run_folder(chosen.raft.output)
+        session.resumes = None if fresh else output
         start = session.policy(chosen.raft.checkpoint)
-        return shown(raft(session, start, run_folder(chosen.raft.output), fresh).name)
+        return shown(raft(session, start, output, fresh).name)
 
 
 def benchmark(
@@ -176,7 +180,7 @@ def benchmark(
     **settings: Any,
 ) -> "Result":
     """Measures `model` on problems (`prompts`, `samples`, `k`, ...), with intervals."""
-    from haloforge.benchmark.measure import benchmark, default_output
+    from haloforge.benchmark.measure import begun_in, benchmark, default_output
     from haloforge.runtime.session import Session
     from haloforge.stages.preflight import check_benchmark
     from haloforge.store.lock import let_go
@@ -187,9 +191,10 @@ def benchmark(
     check_benchmark(chosen)
     asked = with_long_context(chosen, [chosen])
     with let_go(), leases_returned(), Session(asked, trains=False) as session:
+        folder = run_folder(str(output)) if output else None
+        session.resumes = None if fresh else begun_in(folder)
         policy = session.policy(None)
-        folder = run_folder(str(output)) if output else default_output(policy)
-        return benchmark(session, policy, folder, fresh)
+        return benchmark(session, policy, folder or default_output(policy), fresh)
 
 
 def serve(*models: str, config: str | Path | None = None, **settings: Any) -> None:

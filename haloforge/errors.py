@@ -19,6 +19,10 @@ class ResourceError(HaloforgeError):
     exit_code = 3
 
 
+class TrainerMemoryError(ResourceError):
+    """A trainer ran out of memory."""
+
+
 class InfraError(HaloforgeError):
     """An infrastructure failure (dead actor, missing compiler, full disk): never a sample's."""
 

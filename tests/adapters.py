@@ -34,3 +34,34 @@ def random_adapter(base_folder, folder, seed, rank=4, std=0.3, system=None):
     )
     finish_training(made, folder, base, info, model_card(info, "None.", None))
     return folder
+
+
+def probed_adapter(base_folder, folder, seed, std=0.1):
+    """A random adapter with the probe that an fp32 trainer would have stored."""
+    import torch
+    from peft import PeftModel
+    from transformers import AutoModelForCausalLM
+
+    from haloforge.tasks.chat import tokenizer_in
+    from haloforge.train.probe import measure_probe, probe_tokens, score_probe
+    from haloforge.train.settings import TrainSettings
+
+    random_adapter(base_folder, folder, seed, std=std)
+    tokens = probe_tokens(tokenizer_in(str(base_folder)))
+    base = AutoModelForCausalLM.from_pretrained(base_folder, dtype=torch.float32)
+    start = score_probe(base, tokens)
+    engine = PeftModel.from_pretrained(base, folder)
+    vars(engine)["module"] = engine  # as in DeepSpeed's engine
+    probe = measure_probe(engine, tokens, start, TrainSettings(dtype="fp32"))
+    (folder / "probe.json").write_text(probe.model_dump_json())
+    return folder
+
+
+def rename_layers(folder):
+    """Gives the adapter's tensors names that no layer has, as another model's layout would."""
+    from safetensors.torch import load_file, save_file
+
+    path = folder / "adapter_model.safetensors"
+    tensors = load_file(path)
+    save_file({key.replace(".layers.", ".blocks."): each for key, each in tensors.items()}, path)
+    return folder

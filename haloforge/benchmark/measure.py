@@ -15,7 +15,9 @@ from haloforge.console.names import at_fault, plural
 from haloforge.errors import InputError
 from haloforge.model.card import add_results
 from haloforge.model.policy import Policy
+from haloforge.model.probe import stored_check
 from haloforge.observe.environment import environment
+from haloforge.runtime.default_model import FORMER_GPU_DEFAULT
 from haloforge.runtime.repairing import repair_and_judge
 from haloforge.runtime.sampling import Draw, draw_and_judge
 from haloforge.runtime.session import Session
@@ -101,7 +103,8 @@ def benchmark(
         asked = settings.model_copy(update={"system": identity["system"]})
         result = score(policy, problems, judged, asked, excluded, suite, later)
         throughput, machine = _throughput(judged, output), _environment(result, output)
-        result = result.model_copy(update={"throughput": throughput, "environment": machine})
+        facts = {"throughput": throughput, "environment": machine}
+        result = result.model_copy(update={**facts, "policy_check": stored_check(output)})
         if result.at_fault:
             session.report.say(f"{title}: left out of all measures: {at_fault(result.at_fault)}")
         session.report.result(_headline(result))
@@ -152,6 +155,7 @@ def benchmark_all(
     named = dict(zip(folders, policies, strict=True))
     bases = list(dict.fromkeys(policy.base.digest for policy in policies))
     order = sorted(named, key=lambda name: bases.index(named[name].base.digest))
+    session.expected_rank = max(each.lora_rank for each in policies)
     results = {
         name: benchmark(session, named[name], folders[name], fresh, settings) for name in order
     }
@@ -177,6 +181,15 @@ def output_folders(
     return folders
 
 
+def begun_in(output: Path | None, suite: str | None = None) -> Path | None:
+    """The folder in which a benchmark of the default model may have begun. Without `output`, that
+    is an unfinished one of the former default."""
+    if output is not None:
+        return output / (suite or "")
+    folder = _of_base(FORMER_GPU_DEFAULT, "_suites" if suite else "") / (suite or "")
+    return None if (folder / RESULTS).exists() else folder
+
+
 def default_output(policy: Policy) -> Path:
     """A folder beside a trained model, or `models/benchmark/<name>` for a base and for a model in
     object storage."""
@@ -197,6 +210,10 @@ def _output_of(policy: Policy, beside: str, suffix: str) -> Path:
         if address is None or folder.exists():
             return folder
         name = apart(address)[0].partition("://")[2]
+    return _of_base(name, suffix)
+
+
+def _of_base(name: str, suffix: str) -> Path:
     return Path("models") / "benchmark" / (name.replace("/", "--") + suffix)
 
 

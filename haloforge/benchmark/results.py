@@ -15,6 +15,7 @@ from haloforge.benchmark.passk import Estimate, estimate, pass_at_k
 from haloforge.console.names import at_fault
 from haloforge.errors import InputError
 from haloforge.files.jsonl import first_fault
+from haloforge.model.probe import PolicyCheck
 from haloforge.schema import Row
 from haloforge.store.machine import Environment
 
@@ -125,7 +126,8 @@ class Result(Row):
     month. `shares` are the fractions of judged samples without code, cut off, timed out, or
     trivial. `infra_errors` counts samples that could not be judged, which makes the result
     incomplete. `at_fault` has the ids of problems with faulty tests, which are left out. All but
-    `repairs` is measured on first answers.
+    `repairs` is measured on first answers. `policy_check` says how well the engines reproduced the
+    trained policy.
     """
 
     schema_version: Literal[1]
@@ -153,6 +155,7 @@ class Result(Row):
     environment: Environment | None = None
     config: dict[str, Any] = {}
     per_problem: dict[str, ProblemCounts]
+    policy_check: PolicyCheck | None = None
 
     @model_validator(mode="after")
     def _agrees(self) -> "Result":

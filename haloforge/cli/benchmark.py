@@ -143,7 +143,7 @@ def _measure(
     fresh: bool,
 ) -> "list[tuple[str | None, dict[str, Result], dict[str, Path]]]":
     """Each suite with the models' results and folders; without a suite its name is None."""
-    from haloforge.benchmark.measure import benchmark_all, output_folders
+    from haloforge.benchmark.measure import begun_in, benchmark_all, output_folders
     from haloforge.runtime.session import Session
     from haloforge.store.remote import run_folder
     from haloforge.tasks.measured import with_long_context
@@ -151,6 +151,7 @@ def _measure(
     measured = []
     place = run_folder(output) if output else None
     with Session(with_long_context(settings, by_suite.values()), trains=False) as session:
+        session.resumes = None if fresh else begun_in(place, next(iter(by_suite)))
         policies = [session.policy(name) for name in models or [None]]
         for suite, of_suite in by_suite.items():
             folders = output_folders(policies, place, suite)

@@ -19,26 +19,45 @@ def model_group() -> None:
 @click.option("--output", required=True, type=FOLDER, help="A new or an empty folder.")
 @click.option(
     "--dtype",
-    type=click.Choice(["bf16", "fp32"]),
-    default="bf16",
+    type=click.Choice(["auto", "bf16", "fp32"]),
+    default="auto",
     show_default=True,
-    help="bf16 is what haloforge's engines sample from; fp32 rounds nothing, at twice the size.",
+    help="Type of the weights. auto is bf16, or fp32 (twice the size) if rounding to bf16 would "
+    "lose more than a tenth of the adapter's update.",
+)
+@click.option(
+    "--check/--no-check",
+    default=True,
+    show_default=True,
+    help="Load the merged model and compare its log-probabilities with the trainer's.",
 )
 @json_option
 @fresh_option
 def merge(
-    model: str, output: Path, dtype: Literal["bf16", "fp32"], as_json: bool, fresh: bool
+    model: str,
+    output: Path,
+    dtype: Literal["auto", "bf16", "fp32"],
+    as_json: bool,
+    fresh: bool,
+    check: bool = True,
 ) -> None:
-    """Writes an adapter and its base as one plain model folder.
-
-    Its greedy answers are those of the adapter: in bf16 those that haloforge samples and measures,
-    in fp32 those of the adapter on its base in fp32.
-    """
+    """Writes an adapter and its base as one plain model folder."""
+    from haloforge.model.export import export_merged
     from haloforge.model.policy import resolve_policy
     from haloforge.store.outputs import Outputs, never
 
     outputs = Outputs([output], never, fresh)
     policy = resolve_policy(model)
     with outputs.making() as [folder]:
-        policy.merge_into(folder, dtype)
-    show(as_json, lambda: {"output": output, "dtype": dtype}, lambda: str(output))
+        merged = export_merged(policy, folder, dtype, check)
+    if merged.warning:
+        click.echo(f"warning: {merged.warning}", err=True)
+    if merged.check:
+        click.echo(f"policy check: {merged.check}", err=True)
+    tree = {
+        "output": output,
+        "dtype": merged.dtype,
+        "kept_in_bf16": round(merged.kept_in_bf16, 4),
+        "policy_check": merged.check and merged.check.model_dump(),
+    }
+    show(as_json, lambda: tree, lambda: str(output))

@@ -86,6 +86,7 @@ def train(fresh: bool, dry_run: bool, as_json: bool, **options: Any) -> None:
 
     with Session(settings) as session:
         output = run_folder(chosen.output)
+        session.resumes = None if fresh else output
         policy = raft(session, session.policy(chosen.checkpoint), output, fresh)
     show(
         as_json,

@@ -54,13 +54,13 @@ def train(fresh: bool, show_batch: bool, dry_run: bool, as_json: bool, **options
     from haloforge.store.remote import run_folder, shown
 
     with Session(settings) as session:
-        policy = session.policy(None)
         if show_batch or dry_run:
-            seen = preview(session, policy, show_batch, dry_run)
+            seen = preview(session, session.policy(None), show_batch, dry_run)
             show(as_json, lambda: preview_tree(seen), lambda: preview_text(seen))
             return
         output = run_folder(settings.sft.output)
-        trained = sft(session, policy, output, fresh)
+        session.resumes = None if fresh else output
+        trained = sft(session, session.policy(None), output, fresh)
     show(
         as_json,
         lambda: trained_tree(trained),

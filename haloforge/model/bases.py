@@ -12,6 +12,7 @@ from haloforge.errors import InputError, ResourceError, first_line
 from haloforge.model.accelerator import choose_accelerator
 from haloforge.schema import digest
 from haloforge.store.cache import cache_folder, making
+from haloforge.store.layout import POLICY_CHECK, PROBE
 from haloforge.store.machine import in_package, machine
 from haloforge.store.remote import address_of, fetched
 from haloforge.store.run import write_atomic
@@ -50,7 +51,7 @@ def default_base(num_gpus: float) -> tuple[str, str]:
     """The name of the default base, and a line that explains it."""
     choose = "choose another with --model (a Hugging Face id or a local folder)"
     if num_gpus > 0:
-        name = "Qwen/Qwen2.5-Coder-7B"
+        name = "Qwen/Qwen2.5-Coder-7B-Instruct"
         return name, f"Base model {name}, the default where Ray sees a GPU; {choose}."
     return BUNDLED, f"Base model {BUNDLED} (bundled), the default without a GPU; {choose}."
 
@@ -74,7 +75,12 @@ def resolve_base(name: str) -> Base:
 def at_revision(name: str, digest: str) -> str:
     """The name of the base `name` as it was when it had this digest: the hub may have a newer
     revision by now."""
-    return f"{name}@{digest}" if _COMMIT.fullmatch(digest) and "@" not in name else name
+    return f"{name}@{digest}" if is_revision(digest) and "@" not in name else name
+
+
+def is_revision(digest: str) -> bool:
+    """Whether the digest of a base is a commit on the hub, and not a digest of local files."""
+    return _COMMIT.fullmatch(digest) is not None
 
 
 def check_name(name: str) -> None:
@@ -204,7 +210,7 @@ def files_digest(folder: Path) -> str:
         path
         for path in folder.iterdir()
         if path.suffix in {".json", ".safetensors", ".bin", ".model", ".jinja", ".txt"}
-        and path.name != "haloforge.json"
+        and path.name not in ("haloforge.json", PROBE, POLICY_CHECK)
     )
     cache_file = cache_folder() / "digests.json"
     try:

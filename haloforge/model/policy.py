@@ -7,9 +7,10 @@ from pathlib import Path
 from typing import Literal
 
 from haloforge.errors import InputError
-from haloforge.model.accelerator import choose_accelerator
 from haloforge.model.adapter import INFO_FILE, find_info, read_info
 from haloforge.model.bases import Base, at_revision, files_digest, resolve_base
+from haloforge.model.merge import merge
+from haloforge.model.probe import Probe, read_probe
 from haloforge.schema import digest
 from haloforge.store.remote import address_of, fetched
 
@@ -37,6 +38,11 @@ class Policy:
         """The folder that our training wrote, of an adapter or whole model; None for any other."""
         folder = self.adapter or self.base.path
         return folder if (folder / INFO_FILE).is_file() else None
+
+    @property
+    def probe(self) -> Probe | None:
+        """What the trainer computed with this policy, or None if that was not stored."""
+        return read_probe(self.adapter or self.base.path)
 
     @property
     def lora_rank(self) -> int:
@@ -73,28 +79,21 @@ class Policy:
                 "model that it was made from (train.load_in_4bit=true quantises that to train)"
             )
 
+    def require_mergeable(self) -> Path:
+        """The adapter's folder. Raises InputError if there is none, or if the base is quantised."""
+        if self.adapter is None:
+            raise InputError(f"model '{self.name}' has no adapter, so there is nothing to merge")
+        self.require_unquantised()
+        return self.adapter
+
     def merge_into(self, folder: Path, dtype: Literal["bf16", "fp32"] = "bf16") -> None:
         """Writes base and adapter as a plain model folder, merged in fp32 and saved in `dtype`.
 
         Each adapted matrix becomes W + (alpha / rank) B A (LoRA, Hu et al. 2021). Raises InputError
         without an adapter, and for a quantised base.
         """
-        if self.adapter is None:
-            raise InputError(f"model '{self.name}' has no adapter, so there is nothing to merge")
-        self.require_unquantised()
-        choose_accelerator()
-        import torch
-        from peft import PeftModel
-        from transformers import AutoModelForCausalLM, AutoTokenizer
-
-        model = AutoModelForCausalLM.from_pretrained(self.base.path, dtype=torch.float32)
-        # By default PEFT loads the adapter onto a GPU, whose memory the engine uses.
-        adapted = PeftModel.from_pretrained(model, self.adapter, torch_device="cpu")
-        merged = adapted.merge_and_unload()
-        merged.to(torch.bfloat16 if dtype == "bf16" else torch.float32).save_pretrained(folder)
-        has_own = (self.adapter / "tokenizer_config.json").is_file()  # PEFT's may have none
-        tokenizer = AutoTokenizer.from_pretrained(self.adapter if has_own else self.base.path)
-        tokenizer.save_pretrained(folder)
+        adapter = self.require_mergeable()
+        merge(self.base.path, adapter, folder, "bfloat16" if dtype == "bf16" else "float32")
 
 
 def resolve_policy(name: str, base_called: Callable[[str], Base] = resolve_base) -> Policy:

@@ -17,6 +17,9 @@ _BYTES_PER_S = 3.35e12
 _FLOPS = 989e12  # in bf16, dense
 _REACHED = 0.4  # of both, an assumption: the training of Llama 3 had 38 to 43% of the arithmetic
 _STEP_S = 0.005  # of an engine's step, for scheduling and launching kernels
+# What the host takes to launch one layer's kernels in a forward or backward pass of training. A
+# model of 28 tiny layers took 0.17 s a step on a CPU, and 0.28 s with gradient checkpointing.
+_LAYER_PASS_S = 0.003
 
 
 def with_computed(rates: Rates, settings: Settings, placement: Placement, memory: Memory) -> Rates:
@@ -31,11 +34,12 @@ def with_computed(rates: Rates, settings: Settings, placement: Placement, memory
     step = max(read, multiplied) / _REACHED + _STEP_S
     # Forwards, and backwards through the activations; weights that train, and checkpointed
     # activations, take as much again.
-    train = settings.train.on(gpu=True)
+    train = (memory.train or settings.train).on(gpu=True)
     passes = 2 + (not train.use_lora) + bool(train.gradient_checkpointing)
     return replace(
         rates,
         engine=rates.engine or sequences / step,
         trainer=rates.trainer or _FLOPS * _REACHED / (2 * passes * shape.parameters),
         computed=tuple(name for name in ("engine", "trainer") if getattr(rates, name) is None),
+        min_step_s=0.0 if rates.trainer else passes * shape.size.layers * _LAYER_PASS_S,
     )

@@ -35,7 +35,8 @@ class Rates:
     """Tokens/s of an engine and of a trainer, programs/s of a CPU that verifies, and the tokens of
     an answer; None is unknown. `kept` is the share of a cycle's samples that it trains on (None:
     all that the settings allow), `source` the measured run, `computed` names the rates that are
-    from a data sheet."""
+    from a data sheet. An optimizer step takes at least `min_step_s` seconds, however few its
+    tokens."""
 
     engine: float | None
     trainer: float | None
@@ -44,6 +45,7 @@ class Rates:
     kept: float | None = None
     source: str | None = None
     computed: tuple[str, ...] = ()
+    min_step_s: float = 0.0
 
 
 @dataclass(frozen=True)
@@ -145,10 +147,11 @@ def stages_of(
     def stage(name: str, times: int, samples: int = 0, learned: float = 0) -> Stage:
         generated, trained = samples * rates.answer_tokens, learned * rates.answer_tokens
         batch = settings.train.batch_for(round(learned / epochs), placement.trainers)
+        training = _hours(trained, rates.trainer, min(placement.trainers, batch))  # a row each
         hours = (
             _hours(generated, rates.engine, placement.engines),
             _hours(samples, rates.programs, verifier_cpus),
-            _hours(trained, rates.trainer, min(placement.trainers, batch)),  # each needs a row
+            training and max(training, ceil(learned / batch) * rates.min_step_s / _HOUR),
         )
         return Stage(name, times, samples, generated, trained, *hours)
 

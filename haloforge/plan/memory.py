@@ -6,14 +6,18 @@ side (the constants below).
 """
 
 from dataclasses import dataclass
+from math import inf
 
 from haloforge.config import Settings
+from haloforge.model.merge import SHARD_BYTES
 from haloforge.placement import Placement
 from haloforge.plan.nodes import Seats
 from haloforge.plan.shape import Shape
+from haloforge.rollout.swap import prefers_lora
 from haloforge.rollout.vllm_engine import CPU_KV_CACHE_GB, lora_capacity
 from haloforge.train.deepspeed_config import deepspeed_config, read_deepspeed
 from haloforge.train.estimate import trainer_memory
+from haloforge.train.settings import MICRO_BATCH_TOKENS, TrainSettings
 
 GB = 2**30
 Items = dict[str, float]
@@ -30,6 +34,9 @@ _SEQUENCES, _SEQUENCES_LARGE = 256, 1024
 # that ZeRO 3 gathers at a time.
 _BUCKET = 500_000_000 * 4
 _LIVE_PARAMETERS = 1_000_000_000 * 2
+# Sizes of micro-batches to try on a GPU, from verl's limit down, and how much of it they may fill.
+_MICRO_BATCHES = (16384, 12288, 8192, 6144, 5120, MICRO_BATCH_TOKENS["gpu"])
+_TRAINER_FILLS = 0.9
 PROCESS_GB = 3.0  # an actor with torch, vLLM or DeepSpeed
 _ROW_BYTES, _TOKEN_BYTES = 500, 4  # of a sample in Parquet, about
 
@@ -59,7 +66,7 @@ def engine_gpu(shape: Shape, settings: Settings, gpu_memory_gb: float) -> Items:
     width, parts = weight_bytes(settings), rollout.tensor_parallel
     tokens = _STEP_TOKENS_LARGE if gpu_memory_gb >= _LARGE_GB else _STEP_TOKENS
     items: Items = {"weights": shape.parameters * width / parts}
-    if rollout.policy_swap == "lora":
+    if prefers_lora(rollout, on_gpu=True, adapters=shape.added > 0):
         rank = max(settings.train.lora.rank, 1)
         items["adapter"] = shape.added * width * lora_capacity(rank) / rank
     items["activations"] = tokens * width * (4 * size.hidden + 3 * size.intermediate / parts)
@@ -67,6 +74,28 @@ def engine_gpu(shape: Shape, settings: Settings, gpu_memory_gb: float) -> Items:
     items["CUDA and vLLM"] = _CUDA_ENGINE
     left = gpu_memory_gb * VLLM_SHARE * GB - sum(items.values())
     return {**items, "KV cache": rollout.kv_cache_gb * GB if rollout.kv_cache_gb else left}
+
+
+def tuned_for_gpu(
+    shape: Shape, settings: Settings, placement: Placement, gpu_memory_gb: float
+) -> TrainSettings:
+    """`settings.train` with the fastest `gradient_checkpointing` and `micro_batch_tokens` that fit
+    a GPU of this size. Values that the user has set stay.
+
+    Keeping the activations saves a third of the arithmetic, so it comes before large micro-batches.
+    """
+    train = settings.train
+    recompute, tokens = train.gradient_checkpointing, train.micro_batch_tokens
+    # The estimate for a base in four bits leaves out the weights that the backward pass keeps.
+    choices = (True,) if train.load_in_4bit else (False, True)
+    for checkpointing in choices if recompute is None else (recompute,):
+        for size in _MICRO_BATCHES if tokens is None else (tokens,):
+            tried = {"gradient_checkpointing": checkpointing, "micro_batch_tokens": size}
+            tuned = settings.model_copy(update={"train": train.model_copy(update=tried)})
+            needed = sum(trainer_gpu(shape, tuned, placement)[0].values())
+            if needed <= _TRAINER_FILLS * gpu_memory_gb * GB < inf:
+                return tuned.train
+    return train.on(gpu=True)
 
 
 def trainer_gpu(shape: Shape, settings: Settings, placement: Placement) -> tuple[Items, Items]:
@@ -126,8 +155,9 @@ def host(
     """The host memory of a node with these seats; `trainer` is what each trainer keeps there,
     `process_gb` what the process of each engine and trainer takes beside the model.
 
-    One engine merges for all, in fp32 (`Policy.merge_into`); sleeping engines keep their weights
-    here. A trainer reads the base here before it moves it to its GPU, under ZeRO 3 only the first.
+    One engine merges for all (`Policy.merge_into`). Sleeping engines that apply adapters unmerged
+    keep the base here. A trainer reads the base here before it moves it to its GPU, under ZeRO 3
+    only the first.
     """
     size, weights = shape.parameters, shape.parameters * weight_bytes(settings)
     on_gpu = placement.gpus_per_engine > 0
@@ -136,12 +166,15 @@ def host(
     if not on_gpu:
         always["engines' weights"] = engines * weights
         always["KV cache"] = engines * (settings.rollout.kv_cache_gb or CPU_KV_CACHE_GB) * GB
-    merges = engines and settings.train.use_lora and settings.rollout.policy_swap != "lora"
-    swap = {**always, "merging in fp32": size * 4.0} if merges else dict(always)
+    unmerged = _unmerged(shape, settings, on_gpu)
+    swap = dict(always)
+    if engines and settings.train.use_lora and not unmerged:
+        in_memory = size * 4.0 if shape.merged_whole else min(size * 4.0, 2.0 * SHARD_BYTES)
+        swap["merging in fp32"] = in_memory
     sandbox = max(settings.verify.compile_memory_mb, settings.verify.run_memory_mb) * 2**20
     sample = {**always, "sandboxes, at their limit": float(seats.verifiers * sandbox)}
     train = dict(always)
-    if placement.engines_sleep:
+    if placement.engines_sleep and (unmerged or settings.rollout.engine == "transformers"):
         train["weights of sleeping engines"] = engines * weights
     if trainers and on_gpu:
         readers = 0 if settings.train.load_in_4bit else trainers
@@ -153,16 +186,20 @@ def host(
     return Host({"sample": sample, "swap the policy": swap, "train": train})
 
 
+def _unmerged(shape: Shape, settings: Settings, on_gpu: bool) -> bool:
+    return prefers_lora(settings.rollout, on_gpu, shape.added > 0 and not shape.merged_whole)
+
+
 def disk(seats: Seats, shape: Shape, settings: Settings, samples: int, tokens: float) -> Items:
     """Bytes on the disk of a node with these seats and on that of the run's folder, as if they were
     one disk; a cycle has `samples` samples, of `tokens` tokens each."""
     size, trained = shape.parameters, shape.size.trained
     train, cycles = settings.train, settings.raft.cycles
     items: Items = {"base": size * 2.0}
-    if seats.engines and train.use_lora and settings.rollout.policy_swap != "lora":
+    if seats.engines and train.use_lora and not _unmerged(shape, settings, seats.node.gpus > 0):
         items["merged copy, for a while"] = size * 2.0
     # Master weights and two moments in fp32; of the newest, the best, and the one being written.
     items["checkpoints"] = (train.save_total_limit + 2) * trained * 12.0
-    items["policies of all cycles"] = (cycles + 1) * trained * 2.0
+    items["policies of all cycles"] = (cycles + 1) * trained * 4.0
     items["samples of all cycles"] = cycles * samples * (_ROW_BYTES + _TOKEN_BYTES * tokens)
     return items

@@ -83,6 +83,9 @@ def placed(cluster: Cluster, settings: Settings, trains: bool = True) -> Placeme
     rollout, train = settings.rollout, settings.train
     # More trainers than a step has rows would only wait, unless they share the model's memory.
     most = inf if train.zero_stage else train.batch_size or inf
+    per_node = max(cluster.node_gpus, default=0)
+    if train.zero_stage == 3 and per_node > 1:
+        most = per_node  # each micro-batch gathers the whole model, which is slow between nodes
     return place(
         cluster,
         rollout.engines,

@@ -10,6 +10,7 @@ from haloforge.plan import memory
 from haloforge.plan.memory import GB, PROCESS_GB, VLLM_SHARE, Host, Items
 from haloforge.plan.nodes import Seats
 from haloforge.plan.shape import Shape
+from haloforge.train.settings import TrainSettings
 
 
 @dataclass(frozen=True)
@@ -17,7 +18,7 @@ class Memory:
     """What a model takes of the memory of GPUs and nodes, in bytes; of GPUs it is None on CPUs.
 
     `kv_sequences` is how many sequences of `rollout.max_model_len` the KV cache of an engine holds,
-    `max_num_seqs` how many it generates at once.
+    `max_num_seqs` how many it generates at once. `train` has the settings chosen for the GPUs.
     `misfits` says what does not fit and what to change, by its subject: `engine`, `trainer`, or the
     phase in which a node has too little.
     """
@@ -29,6 +30,7 @@ class Memory:
     hosts: list[Host]
     misfits: dict[str, str] = field(default_factory=dict)
     max_num_seqs: int | None = None
+    train: TrainSettings | None = None
 
 
 def memory_of(
@@ -45,7 +47,9 @@ def memory_of(
     gpus = [place.node.gpu_memory_gb for place in seats if place.node.gpus]
     gpu_gb = min(gpus, default=0.0)
     engine = memory.engine_gpu(shape, settings, gpu_gb) if gpus else None
-    trainer, in_host = memory.trainer_gpu(shape, settings, placement)
+    train = memory.tuned_for_gpu(shape, settings, placement, gpu_gb) if gpus else settings.train
+    tuned = settings.model_copy(update={"train": train})
+    trainer, in_host = memory.trainer_gpu(shape, tuned, placement)
     in_host = in_host if gpus else {**in_host, **trainer}
     sequence = memory.kv_bytes_per_token(shape, settings) * settings.rollout.max_model_len
     result = Memory(
@@ -57,6 +61,7 @@ def memory_of(
             memory.host(place, shape, settings, placement, in_host, process_gb) for place in seats
         ],
         max_num_seqs=memory.max_num_seqs(settings, gpu_gb) if gpus else None,
+        train=train,
     )
     if engine and (misfit := _engine_misfit(engine, shape, sequence, placement, settings, gpu_gb)):
         result.misfits["engine"] = misfit
@@ -150,6 +155,8 @@ def _trainer_misfit(
         ways.insert(0, "set train.gradient_checkpointing=true")
     if train.zero_stage < 3 and not train.load_in_4bit and placement.trainers > 1:
         ways.append("set train.zero_stage=3")
+    if train.zero_stage == 3:
+        ways.append(f"raise train.workers (now {placement.trainers})")
     if not train.load_in_4bit and train.use_lora:
         ways.append("set train.load_in_4bit=true")
     return (

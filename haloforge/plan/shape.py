@@ -13,6 +13,7 @@ from haloforge.config import Settings
 from haloforge.errors import InputError, first_line
 from haloforge.model.adapter import find_info
 from haloforge.model.bases import check_name, default_base
+from haloforge.model.lora import is_plain
 
 if TYPE_CHECKING:
     from haloforge.model.policy import Policy
@@ -21,7 +22,8 @@ if TYPE_CHECKING:
 
 class Shape(NamedTuple):
     """A base called `name`, read from `source`: its size under training, with an adapter's
-    parameters, and what decides the size of the KV cache and the possible tensor parallelism."""
+    parameters, and what decides the size of the KV cache and the possible tensor parallelism.
+    `merged_whole` says that its adapter is a variant of LoRA that PEFT merges in memory."""
 
     name: str
     source: str
@@ -30,6 +32,7 @@ class Shape(NamedTuple):
     kv_heads: int
     head_dim: int
     max_positions: int
+    merged_whole: bool = False
 
     @property
     def parameters(self) -> int:
@@ -86,6 +89,7 @@ def _shape(
         kv_heads=getattr(text, "num_key_value_heads", None) or heads,
         head_dim=getattr(text, "head_dim", None) or text.hidden_size // heads,
         max_positions=_positions(text),
+        merged_whole=adapter is not None and not is_plain(adapter),
     )
 
 

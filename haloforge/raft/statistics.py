@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from haloforge.model.adapter import read_info
+from haloforge.model.probe import stored_check
 from haloforge.raft.scores import Score
 from haloforge.runtime.sampling import engine_restarts
 from haloforge.schema import num_scored
@@ -38,6 +39,7 @@ def record(run: Path, cycle: int, score: Score | None) -> dict[str, Any]:
     health = selection.get("health")  # missing in runs of earlier versions
     tokens = round(judged * health["mean_tokens"]) if health else None
     tokens = selection.get("tokens", tokens)
+    check = stored_check(folder)
     worked = working_seconds(folder)
     repairing = sum(map(working_seconds, later_attempts(folder)))
     return {
@@ -54,6 +56,7 @@ def record(run: Path, cycle: int, score: Score | None) -> dict[str, Any]:
         "programs_per_second": _rate(judged, worked),
         "training": {name: training[name] for name in _TRAINING},
         "engine_ratio": training.get("engine_ratio"),
+        "policy_check": check and check.model_dump(),
         "seconds": {name: round(s, 2) for name, s in StageTimer(folder / SECONDS).seconds.items()},
         "failures": {
             "infra_errors": selection["outcomes"].get("infra_error", 0),

@@ -15,9 +15,10 @@ import ray
 from haloforge.errors import InfraError, ResourceError
 from haloforge.model.places import base_on_this_node, on_this_node
 from haloforge.model.policy import Policy
+from haloforge.model.probe import PolicyCheck
 from haloforge.rollout.engine import Engine, EngineSpec, Prompt, engine_kind
 from haloforge.rollout.merged import prepare
-from haloforge.rollout.settings import Sampling
+from haloforge.rollout.settings import SKIP_CHECK, Sampling
 from haloforge.rollout.thinking import complete
 from haloforge.verify.blocks import REASONED
 
@@ -35,7 +36,7 @@ class EngineActor:
     def __init__(self, spec: EngineSpec) -> None:
         self._spec = spec
         self._engine: Engine | None = None
-        self._policy = ""
+        self._policy = self._checked = ""
         self._in_flight = self._finished = 0
         self._request_s, self._counted_at = 0.0, time.monotonic()
         self._turn = asyncio.Lock()  # held during a swap, so that requests start in order
@@ -44,6 +45,7 @@ class EngineActor:
         self._asleep = False
         self._started: dict[str, Any] = {}
         self._swap_seconds = 0.0
+        self._check: PolicyCheck | None = None  # of the loaded policy
         self._first_token_at: float | None = None
         self._first_request = True  # of the loaded policy
 
@@ -120,23 +122,38 @@ class EngineActor:
     async def _take(self, policy: Policy) -> float:
         await self._wake()
         if policy.digest == self._policy:
+            if policy.digest != self._checked:  # a trained model that the engine started with
+                await self._check_policy(await asyncio.to_thread(on_this_node, policy))
             return 0.0
         await self._drained.wait()
         engine = self._running()
         began = time.monotonic()
         self._policy = ""  # after a failed swap the weights are of no policy
+        here = await asyncio.to_thread(on_this_node, policy)
         with _exit_if_dead(engine):
-            await engine.take(await asyncio.to_thread(on_this_node, policy))
+            await engine.take(here)
+        await self._check_policy(here)
         self._policy = policy.digest
         self._swap_seconds = time.monotonic() - began
         self._first_token_at, self._first_request = None, True
         return self._swap_seconds
 
+    async def _check_policy(self, policy: Policy) -> None:
+        """Raises InfraError if the engine does not reproduce the probe of `policy`, which it has
+        just loaded."""
+        settings, engine, self._check = self._spec.settings, self._running(), None
+        if settings.check_policy and (probe := policy.probe):
+            with _exit_if_dead(engine):
+                logprobs = await engine.score(probe.token_ids[: settings.max_model_len - 1])
+            self._check = probe.check(logprobs, engine.dtype)
+            self._check.require(f"in the engine, {policy.name}", SKIP_CHECK)
+        self._checked = policy.digest
+
     @ray.method(max_task_retries=_THROUGH_RESTARTS)
     async def facts(self) -> dict[str, Any]:
         """State of the engine: the loaded policy's digest ('' for none), its swap time and the Unix
         time of its first token; requests in flight, their integral over the life of this process
-        (`request_s`), finished requests, and how many run at once."""
+        (`request_s`), finished requests, how many run at once, and the policy's `check` if any."""
         self._count(0)
         return {
             "policy": self._policy,
@@ -147,6 +164,7 @@ class EngineActor:
             "finished": self._finished,
             "capacity": self._started.get("max_num_seqs", 0),
             "pid": os.getpid(),
+            "check": self._check,
         }
 
     @ray.method(max_task_retries=_THROUGH_RESTARTS)
@@ -158,6 +176,8 @@ class EngineActor:
                 with _exit_if_dead(self._engine):
                     await self._engine.sleep()
                 self._asleep = True
+                if getattr(self._engine, "sleep_drops_weights", False):
+                    self._policy = ""
 
     async def _wake(self) -> None:
         """Takes the memory again; a trainer's process may hold it for seconds after training."""

@@ -19,11 +19,14 @@ def use_cpu_sampler() -> None:
     """A plugin of vLLM that replaces its sampling function by `draw` in this process."""
     if os.environ.get(CPU_ENGINE_VARIABLE) is None:
         return
+    from vllm.v1.sample import sampler
     from vllm.v1.sample.ops import topk_topp_sampler
 
     if not hasattr(topk_topp_sampler, "compiled_random_sample"):
         raise ImportError("this vLLM draws tokens in another place: pin the version that is tested")
     topk_topp_sampler.compiled_random_sample = draw
+    # vLLM would compile this at the first request for log-probabilities, which takes a minute.
+    sampler.batched_count_greater_than = lambda rows, values: (rows >= values).sum(-1)
 
 
 def draw(logits: torch.Tensor) -> torch.Tensor:

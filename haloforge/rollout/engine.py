@@ -87,6 +87,10 @@ class Engine(Protocol):
 
     max_num_seqs: int
     tokenizer: Any
+    dtype: str
+    """The type that it computes in, such as 'bfloat16'."""
+    sleep_drops_weights: bool = False
+    """If set, `take` must follow every `wake`."""
 
     @property
     def dead(self) -> bool:
@@ -104,6 +108,9 @@ class Engine(Protocol):
     def decode(self, token_ids: list[int]) -> str:
         """The text of tokens, without special ones."""
         return str(self.tokenizer.decode(token_ids, skip_special_tokens=True))
+
+    async def score(self, token_ids: list[int]) -> list[float]:
+        """The loaded policy's log-probability of each token but the first."""
 
     async def take(self, policy: Policy) -> None:
         """Loads `policy`; no request may be in flight."""

@@ -23,13 +23,13 @@ from haloforge.store.lock import locked
 @asynccontextmanager
 async def weights_of(policy: Policy, computed: str = "bfloat16") -> AsyncIterator[Path]:
     """A folder with `policy` as a plain model, for the duration of the context. An engine that
-    computes in float32 gets float32 weights, as rounding would lose part of small updates."""
+    does not compute in bfloat16 gets float32 weights, as rounding would lose part of the update."""
     if policy.adapter is None:
         yield policy.base.path
         return
     reading = ExitStack()
     try:
-        yield await asyncio.to_thread(_merged, policy, reading, computed == "float32")
+        yield await asyncio.to_thread(_merged, policy, reading, computed != "bfloat16")
     finally:
         reading.close()
         await asyncio.to_thread(_clear)

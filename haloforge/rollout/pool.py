@@ -13,6 +13,7 @@ from ray.exceptions import GetTimeoutError, RayError, RayTaskError
 from haloforge.errors import HaloforgeError, InfraError, first_line
 from haloforge.model.bases import Base
 from haloforge.model.policy import Policy
+from haloforge.model.probe import PolicyCheck
 from haloforge.placement import Placement
 from haloforge.rollout.actor import EngineActor
 from haloforge.rollout.engine import ENGINE_DIED, EngineSpec
@@ -75,16 +76,12 @@ class EnginePool:
             )
             options = actor_options(rank, settings, placement)
             engines.append(ray.remote(EngineActor).options(**options).remote(spec))
-        failure = "an engine could not start"
-        # Place all actors before any engine starts: they divide the cores of their node.
-        call([engine.facts.remote() for engine in engines], failure, settings.start_timeout_s)
-        fetched = [engine.fetch.remote() for engine in engines]
-        # Without a time limit while all engines answer: a lost one may have no room elsewhere.
-        while ray.wait(fetched, num_returns=len(fetched), timeout=settings.start_timeout_s)[1]:
-            call([engine.facts.remote() for engine in engines], failure, settings.start_timeout_s)
-        call(fetched, failure)
-        ready = [engine.ready.remote(place) for engine, place in _places(engines)]
-        facts = call(ready, failure, settings.start_timeout_s)
+        try:
+            facts = _await_start(engines, settings.start_timeout_s)
+        except HaloforgeError:
+            for engine in engines:  # they would keep their GPUs and their names
+                ray.kill(engine)
+            raise
         policy = Policy(base.name, base, None, base.digest)
         return cls(engines, facts, policy, settings, time.monotonic() - began)
 
@@ -98,6 +95,13 @@ class EnginePool:
         failure = f"the engines could not take the policy {policy.name}"
         swaps = [(engine, engine.set_policy.remote(policy)) for engine in self.engines]
         return max(self._results(swaps, failure))
+
+    def policy_check(self) -> PolicyCheck | None:
+        """The check of the policy by the engine that is farthest from the trainer, or None if the
+        policy was not checked."""
+        own = (fact for fact in self.facts() if fact["policy"] == self.policy.digest)
+        checks = [check for fact in own if (check := fact.get("check"))]
+        return max(checks, key=lambda check: check.error, default=None)
 
     def sleep(self) -> None:
         """Drains all engines and frees their GPUs' memory until the next use. Handles lost engines
@@ -179,6 +183,20 @@ class EnginePool:
         finally:
             for engine in self._started:
                 ray.kill(engine)
+
+
+def _await_start(engines: Sequence[ActorHandle], timeout_s: float) -> list[dict[str, Any]]:
+    """Starts each engine once its node has the base, and returns the results of `ready`."""
+    failure = "an engine could not start"
+    # Place all actors before any engine starts: they divide the cores of their node.
+    call([engine.facts.remote() for engine in engines], failure, timeout_s)
+    fetched = [engine.fetch.remote() for engine in engines]
+    # Without a time limit while all engines answer: a lost one may have no room elsewhere.
+    while ray.wait(fetched, num_returns=len(fetched), timeout=timeout_s)[1]:
+        call([engine.facts.remote() for engine in engines], failure, timeout_s)
+    call(fetched, failure)
+    ready = [engine.ready.remote(place) for engine, place in _places(engines)]
+    return call(ready, failure, timeout_s)
 
 
 def _places(engines: Sequence[ActorHandle]) -> Iterator[tuple[ActorHandle, tuple[int, int] | None]]:

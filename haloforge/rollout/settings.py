@@ -8,6 +8,7 @@ from haloforge.schema import Section
 
 MAX_NUM_SEQS = 64
 """Answers at once where nothing is set, but for vLLM on a GPU, which knows better."""
+SKIP_CHECK = "rollout.check_policy=false"
 
 
 class RolloutSettings(Section):
@@ -23,8 +24,9 @@ class RolloutSettings(Section):
     """`colocated`: engines and trainers take turns on the same GPUs, and engines sleep while
     trainers train; `auto` takes it where `engines` is None and an engine fits one GPU."""
     policy_swap: Literal["auto", "merge", "lora"] = "auto"
-    """How vLLM takes a new policy: `merge` reads weights merged into the base, `lora` applies the
-    adapter beside it, at some cost for each token; `auto` is `merge`."""
+    """How engines load an adapter. `merge` merges it into the base, and `lora` applies it unmerged,
+    at some cost for each token. `auto` is `lora` on GPUs and `merge` on CPUs. A merge that would
+    lose more than a tenth of the update is replaced by `lora` on GPUs and by float32 on CPUs."""
     max_num_seqs: int | None = Field(None, ge=1)
     """Answers that one engine generates at once. None is what vLLM itself takes for its GPU, 256 or
     1,024 by its memory; on CPUs, and for `serve`, it is 64."""
@@ -54,6 +56,9 @@ class RolloutSettings(Section):
     """Seconds that an engine may take to start, once its node has the base."""
     max_restarts: int = Field(3, ge=0)
     """How often an engine that died is restarted."""
+    check_policy: bool = True
+    """After loading a policy, compare the engine's log-probabilities on a short fixed text with the
+    trainer's, and stop if the policy has no effect or the wrong effect."""
 
 
 class Sampling(BaseModel):

@@ -9,7 +9,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from haloforge.errors import InfraError
 from haloforge.model.policy import Policy
+from haloforge.model.scoring import score_tokens
 from haloforge.rollout.engine import (
     FENCE_LINE,
     Completion,
@@ -44,11 +46,13 @@ class TransformersEngine(Engine):
         if spec.cores:
             torch.set_num_threads(len(spec.cores))
         torch.manual_seed(spec.seed)
+        # On H100s PyTorch prefers cuDNN's attention, which builds a plan for every new length.
+        torch.backends.cuda.enable_cudnn_sdp(False)
         self._torch = torch
         self._spec = spec
         self.max_num_seqs = spec.settings.max_num_seqs or MAX_NUM_SEQS
         self._device = "cuda" if torch.cuda.is_available() else "cpu"
-        self._computed = computed_dtype(spec.settings.dtype, self._device == "cpu")
+        self.dtype = computed_dtype(spec.settings.dtype, self._device == "cpu")
         self._model = self._load(spec.base.path)
         self.tokenizer = AutoTokenizer.from_pretrained(spec.base.path)
         self._waiting: list[_Request] = []
@@ -57,7 +61,7 @@ class TransformersEngine(Engine):
     def _load(self, folder: Path) -> Any:
         from transformers import AutoModelForCausalLM, GenerationConfig
 
-        dtype = getattr(self._torch, self._computed)
+        dtype = getattr(self._torch, self.dtype)
         model = AutoModelForCausalLM.from_pretrained(folder, dtype=dtype)
         # Its own one may add a repetition penalty, say, to what `Sampling` asks for.
         model.generation_config = GenerationConfig()
@@ -167,11 +171,27 @@ class TransformersEngine(Engine):
         before = before[-DECODED_BEFORE:]
         return self.decode(before + tokens).removeprefix(self.decode(before))
 
+    async def score(self, token_ids: list[int]) -> list[float]:
+        return await asyncio.to_thread(score_tokens, self._model, token_ids)
+
     async def take(self, policy: Policy) -> None:
-        async with weights_of(policy, self._computed) as folder:
+        if self._spec.lora_rank:
+            await asyncio.to_thread(self._take_adapter, policy)
+            return
+        async with weights_of(policy, self.dtype) as folder:
             del self._model  # a GPU may not hold both
             gc.collect()
             self._model = await asyncio.to_thread(self._load, folder)
+
+    def _take_adapter(self, policy: Policy) -> None:
+        from peft import PeftModel
+
+        if policy.base.digest != self._spec.base.digest:
+            raise InfraError(f"{policy.name} is no policy on the base that the engine holds")
+        if isinstance(self._model, PeftModel):
+            self._model = self._model.unload()
+        if policy.adapter is not None:
+            self._model = PeftModel.from_pretrained(self._model, policy.adapter).eval()
 
     async def sleep(self) -> None:
         self._model.to("cpu")

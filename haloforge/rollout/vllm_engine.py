@@ -27,12 +27,12 @@ from haloforge.rollout.engine import (
 from haloforge.rollout.lifetime import BIND_VARIABLE
 from haloforge.rollout.merged import weights_of
 from haloforge.rollout.settings import MAX_NUM_SEQS, Sampling
+from haloforge.rollout.swap import LORA_RANKS
 
 CPU_KV_CACHE_GB = 1.0
 # vLLM refuses to start unless this share of the GPU is free. With a fixed size of the KV cache it
 # has no other effect.
 _ANY_SHARE = 0.01
-_LORA_RANKS = (16, 32, 64, 128, 256, 320, 512)  # that vLLM supports, from its default on
 
 
 class VllmEngine(Engine):
@@ -71,7 +71,8 @@ class VllmEngine(Engine):
         self.tokenizer = self._llm.get_tokenizer()
         self._stop_token_ids = list(spec.stop_token_ids)
         self._base_digest = spec.base.digest
-        self._dtype = arguments.dtype
+        self.dtype = arguments.dtype
+        self.sleep_drops_weights = not spec.lora_rank
         self._lora_rank = spec.lora_rank
         self._adapter: Any = None
         self._adapters = 0
@@ -138,12 +139,15 @@ class VllmEngine(Engine):
             raise InfraError("vLLM ended a request without an answer")
         return output.outputs[0]
 
+    async def score(self, token_ids: list[int]) -> list[float]:
+        return await prompt_logprobs(self._llm, token_ids, self._adapter)
+
     async def take(self, policy: Policy) -> None:
         """Loads merged weights into the running engine, or the adapter beside the base."""
         if self._lora_rank:
             await self._take_adapter(policy)
             return
-        async with weights_of(policy, self._dtype) as folder:
+        async with weights_of(policy, self.dtype) as folder:
             await self._llm.collective_rpc("reload_weights", kwargs={"weights_path": str(folder)})
         if not await self._llm.reset_prefix_cache():
             raise InfraError("vLLM kept its prefix cache: requests were in flight during a swap")
@@ -169,14 +173,28 @@ class VllmEngine(Engine):
             self._adapter = adapter
 
     async def sleep(self) -> None:
-        """Moves the weights to the CPU's memory and drops the KV cache (vLLM's level 1)."""
-        await self._llm.sleep(level=1)
+        """Drops the KV cache. The base moves to the host's memory (vLLM's level 1), but weights
+        that the next policy will overwrite are dropped too (level 2)."""
+        await self._llm.sleep(level=2 if self.sleep_drops_weights else 1)
 
     async def wake(self) -> None:
         await self._llm.wake_up()
 
     async def stop(self) -> None:
         self._llm.shutdown()
+
+
+async def prompt_logprobs(llm: Any, token_ids: list[int], adapter: Any) -> list[float]:
+    """The log-probability of each token but the first, from vLLM's `AsyncLLM` with the
+    `LoRARequest` `adapter`, or without one."""
+    from vllm import SamplingParams
+
+    params = SamplingParams(temperature=0, max_tokens=1, prompt_logprobs=0, detokenize=False)
+    prompt = {"prompt_token_ids": token_ids}
+    outputs = llm.generate(prompt, params, uuid4().hex, lora_request=adapter)
+    output, *_ = [each async for each in outputs]
+    by_position = zip(token_ids[1:], output.prompt_logprobs[1:], strict=True)
+    return [by_token[token].logprob for token, by_token in by_position]
 
 
 def prepare_process(cores: Sequence[int] | None) -> None:
@@ -192,8 +210,9 @@ def prepare_process(cores: Sequence[int] | None) -> None:
         os.environ["VLLM_CPU_OMP_THREADS_BIND"] = ",".join(map(str, cores))
         os.environ[CPU_ENGINE_VARIABLE] = "1"
     else:
-        # FlashInfer compiles its sampler at the start, which needs a CUDA toolkit.
+        # FlashInfer compiles its sampler and its all-reduce, which needs a CUDA toolkit.
         os.environ.setdefault("VLLM_USE_FLASHINFER_SAMPLER", "0")
+        os.environ.setdefault("VLLM_ALLREDUCE_USE_FLASHINFER", "0")
         # A sleeping engine has its weights in pinned memory. By default PyTorch rounds each block
         # up to a power of two, which nearly doubles that, and does not free it afterwards.
         os.environ.setdefault("PYTORCH_CUDA_ALLOC_CONF", "pinned_max_cached_size_mb:16")
@@ -237,6 +256,8 @@ def engine_arguments(spec: EngineSpec, on_cpu: bool) -> dict[str, Any]:
     """The arguments of vLLM's `AsyncEngineArgs` for an engine of `spec`."""
     settings = spec.settings
     kv_cache_gb = settings.kv_cache_gb or (CPU_KV_CACHE_GB if on_cpu else None)
+    # vLLM turns this on if it finds any `nvcc`, but an old CUDA toolkit cannot compile the kernel.
+    unfused = {"pass_config": {"fuse_allreduce_rms": False}}
     return {
         "model": str(spec.base.path),
         "dtype": computed_dtype(settings.dtype, on_cpu),
@@ -257,9 +278,10 @@ def engine_arguments(spec: EngineSpec, on_cpu: bool) -> dict[str, Any]:
         "enable_lora": spec.lora_rank > 0,
         "max_lora_rank": lora_capacity(spec.lora_rank),
         **({"gpu_memory_utilization": _ANY_SHARE} if kv_cache_gb and not on_cpu else {}),
+        **({"compilation_config": unfused} if settings.tensor_parallel > 1 else {}),
     }
 
 
 def lora_capacity(rank: int) -> int:
     """The smallest maximum rank of vLLM that fits an adapter of `rank`."""
-    return min((most for most in _LORA_RANKS if most >= rank), default=_LORA_RANKS[-1])
+    return min((most for most in LORA_RANKS if most >= rank), default=LORA_RANKS[-1])

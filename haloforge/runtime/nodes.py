@@ -24,8 +24,8 @@ from haloforge.errors import ResourceError
 from haloforge.model.policy import Policy
 from haloforge.placement import Cluster, Fleet, Part, Placement, fleet, place_replicas
 from haloforge.plan.nodes import Node, cluster_of, placed, seat
-from haloforge.runtime.each_node import alive_nodes
-from haloforge.runtime.versions import check_versions
+from haloforge.runtime.each_node import NodeInfo, alive_nodes
+from haloforge.runtime.versions import check_torch_builds, check_versions
 
 Resources = Mapping[str, float]
 Bundles = list[dict[str, float]]
@@ -72,12 +72,18 @@ class Nodes:
         self._releasing = threading.Lock()
         self._same_versions: set[str] | None = None  # ids of nodes; None: not compared
         self._had_room: set[str] = set()
+        self._cuda_builds: set[str] | None = None  # ids of nodes; None: not checked
 
     def compare_versions(self) -> None:
         """Raises ResourceError naming the nodes that have other versions than this process. From
         now on new nodes are compared too, before engines, trainers or verifiers start."""
         self._same_versions = set()
         self._compare()
+
+    def check_torch_builds(self) -> None:
+        """From now on, placing engines or trainers on GPUs raises ResourceError if a node has the
+        CPU build of torch."""
+        self._cuda_builds = set()
 
     def gpus(self) -> bool:
         """Whether there are GPUs, or may be."""
@@ -88,18 +94,27 @@ class Nodes:
         """The bookings of engines and trainers; waits for nodes that may still come. Raises
         ResourceError, with the numbers, where they do not fit."""
         gpus = self.gpus()
-        return self._wait_for(
+        placement = self._wait_for(
             "engines and trainers",
             lambda nodes: placement_on(nodes, self._settings, gpus, self._trains),
             _bundles,
         )
+        self._require_cuda(placement)
+        return placement
 
     def room_for_replicas(self, bases: int) -> Placement:
         """The same where each of so many bases is served, and nothing trains."""
         gpus = self.gpus()
-        return self._wait_for(
+        placement = self._wait_for(
             "replicas", lambda nodes: replicas_on(nodes, self._settings, gpus, bases), _bundles
         )
+        self._require_cuda(placement)
+        return placement
+
+    def _require_cuda(self, placement: Placement) -> None:
+        if self._cuda_builds is not None and placement.gpus_per_engine:
+            known = self._cuda_builds
+            known |= check_torch_builds([n for n in _infos(placement) if n["NodeID"] not in known])
 
     def room_for_later_replicas(self, bases: int) -> Placement:
         """The same on all nodes that there may be, where Ray Serve itself waits for them."""
@@ -124,12 +139,14 @@ class Nodes:
         """Raises ResourceError, with the numbers, where one of the `parts` of `policy` does not fit
         the memory of the nodes."""
         # Imports torch, which verifiers do without.
-        from haloforge.runtime.memory import check_memory, with_gpu_memory
+        from haloforge.runtime.memory import check_memory
 
-        gpus, resource = placement.gpus_per_engine > 0, placement.resource
-        infos = [info for info in alive_nodes() if _computes(info["Resources"], gpus, resource)]
-        nodes = with_gpu_memory([(info, node_of(info["Resources"])) for info in infos])
-        check_memory(nodes, placement, policy, self._settings, parts)
+        check_memory(_measured(placement), placement, policy, self._settings, parts)
+
+    def gpu_memory_gb(self, placement: Placement) -> float | None:
+        """The memory of the smallest GPU that `placement` may use, or None if it is not known."""
+        sizes = [node.gpu_memory_gb for node in _measured(placement) if node.gpus]
+        return min(sizes) if sizes and max(sizes) < float("inf") else None
 
     def fleet(self) -> Fleet:
         """The verifiers that may be started now; waits for their nodes if those may still come.
@@ -203,6 +220,19 @@ class Nodes:
         self._requested[what] = bundles
         every = [bundle for each in self._requested.values() for bundle in each]
         ray.autoscaler.sdk.request_resources(bundles=every)
+
+
+def _infos(placement: Placement) -> list[NodeInfo]:
+    """The living nodes that the engines and trainers of `placement` may use."""
+    gpus, resource = placement.gpus_per_engine > 0, placement.resource
+    return [info for info in alive_nodes() if _computes(info["Resources"], gpus, resource)]
+
+
+def _measured(placement: Placement) -> list[Node]:
+    """The same nodes, with the memory of their GPUs."""
+    from haloforge.runtime.memory import with_gpu_memory  # imports torch
+
+    return with_gpu_memory([(info, node_of(info["Resources"])) for info in _infos(placement)])
 
 
 def _bundles(placed: Placement) -> Bundles:

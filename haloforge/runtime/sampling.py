@@ -16,6 +16,7 @@ from haloforge.errors import InputError
 from haloforge.files.jsonl import View
 from haloforge.groups import JudgedTables
 from haloforge.model.policy import Policy
+from haloforge.model.probe import store_check
 from haloforge.observe.activity import ENGINE
 from haloforge.rollout.budget import Budget, read_budget
 from haloforge.rollout.engine import Prompt
@@ -131,6 +132,10 @@ def draw_and_judge(session: Session, draw: Draw) -> bool:
     requests = replace(requests, prompts=prompts)
     _ = session.fleet  # raises where no node may verify, before engines start
     pool = session.engines(draw.policy)
+    checked = session.settings.rollout.check_policy and draw.policy.probe is not None
+    if checked and not (draw.first or repairs) and (check := pool.policy_check()):
+        session.report.say(f"{title}: policy check: {check}")
+        store_check(folder, check)
     wanted = (len(requests) - done.count) // _SAMPLES_OF_VERIFIER
     if wanted > 1 and session.placement.gpus_per_engine:  # Ray would add a third at a time
         session.verifiers = max(session.verifiers, min(wanted, session.fleet.max_actors))

@@ -17,7 +17,6 @@ from typing import TYPE_CHECKING, Any, Self
 import ray
 
 from haloforge.config import Settings
-from haloforge.console.names import plural
 from haloforge.console.progress import Report
 from haloforge.console.quiet import (
     cluster_errors_to_stderr,
@@ -26,18 +25,22 @@ from haloforge.console.quiet import (
     quiet_ray_data,
 )
 from haloforge.errors import InputError, ResourceError, first_line
-from haloforge.model.bases import Base, default_base, same_form
+from haloforge.model.bases import Base, same_form
+from haloforge.model.lora import is_plain
 from haloforge.model.policy import Policy, resolve_policy
 from haloforge.model.precision import torch_build
 from haloforge.observe.observer import Observer
 from haloforge.placement import Fleet, Part, Placement
 from haloforge.rollout.engine import computed_dtype
 from haloforge.rollout.pool import EnginePool
+from haloforge.rollout.swap import Swap, choose_swap
+from haloforge.runtime.default_model import default_model
 from haloforge.runtime.driver import LOADED
 from haloforge.runtime.nodes import Nodes
+from haloforge.runtime.placement_line import placement_line
 from haloforge.runtime.private_ray import private_ray
 from haloforge.tasks.chat import end_of_turn_ids
-from haloforge.train.settings import ENOUGH_STEPS, NEEDS_OF_4BIT, ROWS_OF_GPU
+from haloforge.train.settings import NEEDS_OF_4BIT
 
 if TYPE_CHECKING:
     from transformers import PreTrainedTokenizerBase
@@ -52,7 +55,9 @@ class Session:
     Its stages share the engines, so that a whole pipeline starts them once. `seconds_starting` is
     the time of all `engine_starts`; `private` says that no other run uses this Ray. `verifiers` are
     as many as judging took so far: each new pool of them begins with so many. Unless it `trains`,
-    all GPUs are for engines.
+    all GPUs are for engines. `expected_rank` is the largest rank of the adapters that engines will
+    be asked for, if known. `ran_out_of_memory` says that a trainer did, on its GPU. If a run
+    has begun in the folder `resumes`, the default model is the one that it began with.
     """
 
     def __init__(self, settings: Settings, trains: bool = True) -> None:
@@ -63,10 +68,17 @@ class Session:
         self.engine_starts = 0
         self.seconds_starting = 0.0
         self.verifiers = 1
+        self.resumes: Path | None = None
+        self.expected_rank = 0
+        self.ran_out_of_memory = False
+        self._trains = trains
         self._nodes = Nodes(settings, self.report, trains)
         self._pool: EnginePool | None = None
         self._pool_base: Base | None = None
         self._lora_rank = 0  # of the adapters that the engines take
+        self._rollout = settings.rollout  # as the engines were started
+        self._swaps: dict[str, Swap] = {}  # by the digest of a policy
+        self._without_lora: set[str] = set()  # digests of bases to which vLLM applies no adapter
         self._closing = ExitStack()
         self._tokenizers: dict[str, tuple[PreTrainedTokenizerBase, bool]] = {}
         self._placement: Placement | None = None
@@ -83,6 +95,8 @@ class Session:
             closing.callback(self._nodes.release)
             if self.settings.ray.same_versions and not self.private:
                 self._nodes.compare_versions()
+            if not self.private:
+                self._nodes.check_torch_builds()
             self._closing = closing.pop_all()
         return self
 
@@ -169,11 +183,16 @@ class Session:
         self._nodes.room_for_trainers(replace(place, engines=engines))
         return place
 
+    def gpu_memory_gb(self) -> float | None:
+        """The memory of the smallest GPU that a trainer may get, or None if it is not known."""
+        return self._nodes.gpu_memory_gb(self.placement)
+
     def policy(self, name: str | None) -> Policy:
         """The policy called `name`; None is the base of the settings or the default one."""
         name = name or self.settings.model
         if name is None:
-            name, why = default_base(self._nodes.gpus())
+            name, why = default_model(self._nodes.gpus(), self.resumes)
+            self.settings = self.settings.model_copy(update={"model": name})  # for config.yaml
             self.report.say(why)
         return resolve_policy(name)
 
@@ -222,15 +241,37 @@ class Session:
         """Whether the running engines can load `policy` in place. Its base is theirs, and they have
         room for its adapter; or they load whole weights and it has the same form, as a model whose
         weights were all trained."""
-        started_on, base = self._pool_base, policy.base
-        beside = self.settings.rollout.policy_swap == "lora"
-        if started_on is None or started_on.digest == base.digest:
-            return started_on is not None and not (beside and policy.lora_rank > self._lora_rank)
-        return (
-            not beside
-            and same_form(started_on, base)
+        started_on, base, adapter = self._pool_base, policy.base, policy.adapter
+        if started_on is None:
+            return False
+        if self._rollout.policy_swap == "lora":
+            applies = (
+                not adapter or is_plain(adapter) or self.settings.rollout.policy_swap == "lora"
+            )
+            return (
+                started_on.digest == base.digest and policy.lora_rank <= self._lora_rank and applies
+            )
+        if adapter is not None:
+            wanted = self._swap(policy).settings
+            if wanted.policy_swap == "lora" or self._rollout.dtype not in (wanted.dtype, "float32"):
+                return False
+        return started_on.digest == base.digest or (
+            same_form(started_on, base)
             and end_of_turn_ids(self.tokenizer(started_on)) == end_of_turn_ids(self.tokenizer(base))
         )
+
+    def _swap(self, policy: Policy) -> Swap:
+        """How engines should load `policy`."""
+        if policy.digest not in self._swaps:
+            trains_adapters = self._trains and self.settings.train.use_lora
+            self._swaps[policy.digest] = choose_swap(
+                self.settings.rollout,
+                policy,
+                on_gpu=self.placement.gpus_per_engine > 0,
+                adapters_follow=trains_adapters or self.expected_rank > 0,
+                supports_lora=policy.base.digest not in self._without_lora,
+            )
+        return self._swaps[policy.digest]
 
     def first_token_at(self, policy: Policy) -> float | None:
         """When these engines sampled the first token from `policy`, in Unix seconds."""
@@ -247,12 +288,23 @@ class Session:
             self._placement = None
 
     def _start_engines(self, policy: Policy) -> EnginePool:
-        place, base, rollout = self.placement, policy.base, self.settings.rollout
+        place, base, (rollout, reason) = self.placement, policy.base, self._swap(policy)
         self.check_memory(policy, "engines")
+        if reason:
+            self.report.say(f"engines: {reason}")
         self.report.say(f"engines: starting {place.engines} on {base.name} (up to two minutes) ...")
-        self._lora_rank = lora_rank = max(self.settings.train.lora.rank, policy.lora_rank)
+        self._lora_rank = max(self.settings.train.lora.rank, policy.lora_rank, self.expected_rank)
         stop_ids = end_of_turn_ids(self.tokenizer(base))
-        pool = EnginePool.start(base, rollout, stop_ids, place, lora_rank)
+        try:
+            pool = EnginePool.start(base, rollout, stop_ids, place, self._lora_rank)
+        except ResourceError as error:
+            chosen = rollout.policy_swap == "lora" != self.settings.rollout.policy_swap
+            if not (chosen and "does not support LoRA" in str(error)):
+                raise
+            self.report.say(f"engines: vLLM applies no adapter to {base.name}, so they are merged")
+            self._without_lora.add(base.digest)
+            self._swaps.clear()
+            return self._start_engines(policy)
         if computed_dtype(rollout.dtype, on_cpu=not place.gpus_per_engine) != rollout.dtype:
             self.report.say(
                 f"engines: this CPU has no instructions for {rollout.dtype}, so they compute in "
@@ -268,34 +320,13 @@ class Session:
         self.engine_starts += 1
         self.seconds_starting += pool.start_seconds
         self.report.say(f"engines: {pool.kind} ready after {pool.start_seconds:.0f} s")
-        self._pool_base = base
+        self._pool_base, self._rollout = base, rollout
         return pool
 
     def _shares(self, pool: EnginePool) -> str:
         """How the run uses the GPUs and CPUs that Ray has, in a line."""
-        place, total, rows = self.placement, ray.cluster_resources(), self.settings.train.batch_size
-        engines = f"{place.engines} engines, each" if place.engines != 1 else "1 engine"
-        verb = "take turns on" if place.engines_sleep else "divide"
-        how = f"and {plural(place.trainers, 'trainer')} {verb}" if place.gpus_per_trainer else "on"
-        line = (
-            f"placement: {engines} for {pool.max_num_seqs:,} answers at once, {how} "
-            f"{plural(int(total['GPU']), 'GPU')}; up to "
-            f"{plural(self.fleet.max_actors, 'verifier')} on {total['CPU']:g} CPUs"
-        )
-        sharing = place.engines if place.engines_sleep else place.trainers
-        if (rows or ROWS_OF_GPU) >= ROWS_OF_GPU * sharing or not place.gpus_per_trainer:
-            return line
-        if rows is None:
-            return (
-                f"{line}; training steps of up to {ROWS_OF_GPU * place.trainers} rows, which fill "
-                f"the GPUs, or of fewer where that would leave less than {ENOUGH_STEPS} steps"
-            )
-        idle = sharing - place.trainers
-        wait = f" ({idle} of them wait while it trains)" if idle else ""
-        return (
-            f"{line}; train.batch_size={rows} decides what is learned, so it does not grow with "
-            f"the GPUs{wait}, which {ROWS_OF_GPU * sharing} would fill"
-        )
+        rows, verifiers = self.settings.train.batch_size, self.fleet.max_actors
+        return placement_line(self.placement, pool.max_num_seqs, verifiers, rows)
 
 
 def _connect(settings: Settings, report: Report, closing: ExitStack) -> bool:

@@ -3,11 +3,12 @@
 import json
 import shutil
 from collections.abc import Sequence
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any
 
-from haloforge.errors import InputError
+from haloforge.errors import InputError, TrainerMemoryError
 from haloforge.files.jsonl import View
 from haloforge.model.adapter import AdapterInfo, finish_training, installed_versions
 from haloforge.model.card import model_card
@@ -15,6 +16,8 @@ from haloforge.model.places import places_of
 from haloforge.model.policy import Policy, resolve_policy
 from haloforge.observe.activity import TRAINER
 from haloforge.placement import Placement
+from haloforge.plan.memory import tuned_for_gpu
+from haloforge.plan.shape import shape_at
 from haloforge.runtime.session import Session
 from haloforge.schema import Message
 from haloforge.store.layout import METRICS, TENSORBOARD, TRAINING
@@ -24,7 +27,7 @@ from haloforge.train.metrics import StepMetrics
 from haloforge.train.objectives import RAFT, Objective
 from haloforge.train.plan import StepPlan
 from haloforge.train.settings import ROWS_OF_GPU, TrainSettings
-from haloforge.train.trainer import RUN_ID, train
+from haloforge.train.trainer import RUN_ID, TrainResult, train
 
 _BATCH = "batch.json"
 
@@ -67,29 +70,48 @@ def update_policy(
         )
     session.observer.trainers(workers)
     with session.report.stage(title, plan.num_steps, "steps") as progress:
+        shown = 0
 
         def on_step(step: StepMetrics) -> None:
+            nonlocal shown
+            if step.step <= shown:  # a second try reports the steps of the first again
+                return
+            shown = step.step
             held_out = "" if step.eval_loss is None else f", held out {step.eval_loss:.3f}"
             progress.advance(1, f"loss {step.loss:.3f}{held_out}", total=step.num_steps)
             session.observer.trained(step, workers)
 
-        result = train(
-            (row if isinstance(row, dict) else {"messages": list(row)} for row in rows),
-            policy.base.path,
-            policy.adapter,
-            work,
-            settings,
-            place.cpus_per_trainer,
-            place.threads_per_trainer,
-            on_step,
-            partial(session.observer.restarted, TRAINER, 1),
-            place.gpus_per_trainer,
-            View(validation, lambda index: {"messages": list(validation[index])}),
-            place.steering,
-            places_of(policy, *([sampler] if sampler else [])),
-            objective,
-            (sampler.base.path, sampler.adapter) if sampler else None,
-        )
+        def train_with(chosen: TrainSettings) -> TrainResult:
+            return train(
+                (row if isinstance(row, dict) else {"messages": list(row)} for row in rows),
+                policy.base.path,
+                policy.adapter,
+                work,
+                chosen,
+                place.cpus_per_trainer,
+                place.threads_per_trainer,
+                on_step,
+                partial(session.observer.restarted, TRAINER, 1),
+                place.gpus_per_trainer,
+                View(validation, lambda index: {"messages": list(validation[index])}),
+                place.steering,
+                places_of(policy, *([sampler] if sampler else [])),
+                objective,
+                (sampler.base.path, sampler.adapter) if sampler else None,
+            )
+
+        fastest = tuned(session, policy, settings, place)
+        try:
+            result = train_with(fastest)
+        except TrainerMemoryError:
+            if fastest.on(gpu=True) == settings.on(gpu=True):
+                raise
+            session.ran_out_of_memory = True
+            session.report.warn(
+                f"{title}: warning: a GPU ran out of memory, although the estimate fit; training "
+                "resumes with the settings that need the least"
+            )
+            result = train_with(settings)
     training = {name: value for name, value in vars(result).items() if value is not None}
     del training["path"], training["checkpoints"]
     info = AdapterInfo(
@@ -126,6 +148,20 @@ def fitted(
     every = settings.workers or settings.zero_stage
     workers = place.trainers if every else min(place.trainers, batch)
     return settings.model_copy(update={"batch_size": batch, "workers": workers})
+
+
+def tuned(
+    session: Session, policy: Policy, settings: TrainSettings, place: Placement
+) -> TrainSettings:
+    """`settings` with the fastest micro-batches that fit the trainers' GPUs. They are unchanged on
+    CPUs, for GPUs of unknown size, and after a trainer ran out of memory."""
+    if not place.gpus_per_trainer or session.ran_out_of_memory:
+        return settings
+    if (memory_gb := session.gpu_memory_gb()) is None:
+        return settings
+    whole = session.settings.model_copy(update={"train": settings})
+    place = replace(place, trainers=settings.workers or place.trainers)
+    return tuned_for_gpu(shape_at(policy, whole), whole, place, memory_gb)
 
 
 def _begun_with(work: Path) -> int | None:

@@ -1,7 +1,7 @@
 """The installed versions of each node, compared with the driver's."""
 
 import platform
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 
 import ray
@@ -11,7 +11,8 @@ import haloforge
 from haloforge.console.progress import Report
 from haloforge.errors import ResourceError
 from haloforge.model.adapter import installed_versions
-from haloforge.runtime.each_node import alive_nodes, name_of, on_each
+from haloforge.model.precision import torch_build
+from haloforge.runtime.each_node import NodeInfo, alive_nodes, name_of, on_each
 from haloforge.schema import digest
 
 # Errors of a node that was lost meanwhile, which say nothing about its versions.
@@ -63,3 +64,17 @@ def check_versions(known: Collection[str], computing: str | None, report: Report
             "ray.same_versions=false"
         )
     return answered
+
+
+def check_torch_builds(nodes: Sequence[NodeInfo]) -> set[str]:
+    """Asks `nodes`, which have GPUs, for their build of torch, and returns the ids of those that
+    answered. Raises ResourceError if one has the CPU build: Ray counts GPUs by the driver alone."""
+    builds = [(node, build) for node, build in on_each(nodes, torch_build) if type(build) is tuple]
+    for node, (version, cuda) in builds:
+        if cuda is None:
+            raise ResourceError(
+                f"Ray counts GPUs on node {name_of(node)}, but its torch {version} is the CPU "
+                "build: install the GPU pins there (`make clean venv STACK=gpu`), or run on the "
+                "CPUs by starting that node with `ray start --num-gpus 0`"
+            )
+    return {str(node["NodeID"]) for node, _ in builds}

@@ -74,8 +74,9 @@ def build(settings: Settings, catalogue: Catalogue, room: Placement) -> "Applica
         bases[name] = ServedBase(policy, card, stop_ids, not on_cpu, length, greedy)
         sources = catalogue.sources_of(name)
         arguments = {"base": policy, "sources": sources, "lora_rank": capacity, "on_cpu": on_cpu}
+        arguments["check_policy"] = settings.rollout.check_policy
         engines = build_llm_deployment(config, bind_kwargs=arguments, deployment_cls=AdapterServer)
-        parts = [policy.digest, config.engine_kwargs, capacity, sources]
+        parts = [policy.digest, config.engine_kwargs, capacity, sources, arguments["check_policy"]]
         deployments[name] = _with_version(engines, parts)
     options = Ingress.get_deployment_options()
     options["ray_actor_options"] = {"num_cpus": _INGRESS_CPUS}

@@ -113,6 +113,11 @@ class Catalogue:
         finally:
             self._lock.release()
 
+    def firsts(self) -> list[Served]:
+        """The model of each source; for a run, its latest adapter."""
+        self.models()
+        return [found[0] for found in self._found.values() if found]
+
     def find(self, name: str | None) -> Served:
         """The model that a client names; without a name the first. Raises InputError, which lists
         the models."""

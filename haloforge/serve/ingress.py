@@ -35,6 +35,7 @@ from haloforge.config.serve import ServeSettings
 from haloforge.errors import HaloforgeError, InputError
 from haloforge.hosts import EVERYWHERE, host_name, is_address, is_local
 from haloforge.model.policy import Policy
+from haloforge.model.probe import PolicyCheck
 from haloforge.serve.catalogue import Catalogue, Served
 from haloforge.serve.replica import RefusedError, stay_on_loopback
 from haloforge.serve.verified import FIELD, VerifiedAnswers, last_text
@@ -146,6 +147,13 @@ class Ingress(OpenAiIngress):
     async def completions(self, body: Completion, request: Request) -> Response:
         """POST /v1/completions"""
         return await super().completions(self._for(await self._find(body.model), body), request)
+
+    async def policy_check(self, name: str) -> PolicyCheck | None:
+        """Has an engine load the model `name` and compare it with its probe. It is not a route."""
+        served = await self._find(name)
+        engine = self._get_configured_serve_handle(served.id).options(stream=False)
+        result: PolicyCheck | None = await engine.policy_check.remote()
+        return result
 
     async def _find(self, name: str | None) -> Served:
         try:

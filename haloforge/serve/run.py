@@ -9,11 +9,12 @@ from ray.serve.exceptions import RayServeException
 from ray.serve.schema import ApplicationStatus, ApplicationStatusOverview
 
 from haloforge.console.quiet import loggers_to_files
-from haloforge.errors import InputError, ResourceError, first_line
+from haloforge.errors import InfraError, InputError, ResourceError, first_line
 from haloforge.hosts import EVERYWHERE, LOCAL
 from haloforge.runtime.session import Session
 from haloforge.serve.app import API_KEY, api_key, build
 from haloforge.serve.catalogue import Catalogue
+from haloforge.serve.replica import RefusedError
 
 APPLICATION = "haloforge"
 _POLL_S = 2.0
@@ -38,6 +39,7 @@ def run_app(session: Session, detach: bool = False) -> None:
         )
     try:
         _start(session, app, catalogue)
+        _check_policies(session, catalogue)
         report.say(f"serving at {address} ({'for' if api_key() else 'without'} an API key)")
         report.say(f"models: {', '.join(catalogue.models())}")
         if detach:
@@ -114,6 +116,21 @@ def _start(session: Session, app: serve.Application, catalogue: Catalogue) -> No
             report.say(f"engines: {now - start:.0f} s so far")
         time.sleep(_POLL_S / 4)
     report.say(f"engines: ready after {time.monotonic() - start:.0f} s")
+
+
+def _check_policies(session: Session, catalogue: Catalogue) -> None:
+    """Checks the models that the user named, and raises InfraError if one has no effect or the
+    wrong effect. Each replica checks any other model when a request first names it."""
+    settings = session.settings
+    if not (settings.rollout.check_policy and settings.serve.min_replicas):
+        return
+    ingress = serve.get_app_handle(APPLICATION)
+    for served in (each for each in catalogue.firsts() if each.policy.probe):
+        try:
+            check = ingress.policy_check.remote(served.name).result()
+        except RefusedError as error:
+            raise InfraError(getattr(error, "cause", error).reason) from None
+        session.report.say(f"{served.name}: policy check: {check}")
 
 
 def _watch(session: Session, catalogue: Catalogue) -> None:

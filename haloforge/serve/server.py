@@ -20,10 +20,12 @@ from ray.llm._internal.serve.engines.vllm import vllm_models
 from ray.serve.llm import LLMConfig
 from ray.serve.llm.deployment import LLMServer
 
-from haloforge.errors import HaloforgeError, InputError
+from haloforge.errors import HaloforgeError, InfraError, InputError
 from haloforge.model.places import base_on_this_node, on_this_node
 from haloforge.model.policy import Policy
-from haloforge.rollout.vllm_engine import cause_in, prepare_process
+from haloforge.model.probe import PolicyCheck, Probe
+from haloforge.rollout.settings import SKIP_CHECK
+from haloforge.rollout.vllm_engine import cause_in, prepare_process, prompt_logprobs
 from haloforge.serve.catalogue import Catalogue
 from haloforge.serve.replica import RefusedError as RefusedError
 from haloforge.serve.replica import stay_on_loopback
@@ -44,6 +46,7 @@ class AdapterServer(LLMServer):
         sources: list[str],
         lora_rank: int,
         on_cpu: bool,
+        check_policy: bool = True,
     ) -> None:
         """`base` is as the driver resolved it, `lora_rank` the largest rank of adapters."""
         stay_on_loopback()
@@ -58,6 +61,8 @@ class AdapterServer(LLMServer):
         llm_config.update_engine_kwargs(seed=secrets.randbelow(2**31))
         catalogue = Catalogue(sources, {llm_config.model_id: base})
         self._loading: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
+        self._base, self._catalogue, self._checks_policies = base, catalogue, check_policy
+        self._checks: dict[str, PolicyCheck | None] = {}  # by the id of a model
         loader = partial(AdapterLoader, catalogue, lora_rank)
         try:
             await super().__init__(llm_config, model_downloader=loader)
@@ -75,13 +80,49 @@ class AdapterServer(LLMServer):
     async def _maybe_resolve_lora_from_multiplex(self) -> None:
         """Ray's own, one at a time for each adapter: of two concurrent requests for one that is not
         loaded yet, vLLM refuses the second. Other reasons to refuse one are in the log."""
-        async with self._loading[serve.get_multiplexed_model_id()]:
+        model_id = serve.get_multiplexed_model_id()
+        async with self._loading[model_id]:
             try:
                 await super()._maybe_resolve_lora_from_multiplex()
             except ValueError as error:
                 _logger.warning("%s", error)
                 reason = "the adapter cannot be loaded; the server's log says why"
                 raise RefusedError(reason, _UNAVAILABLE) from None
+            check = await self._check(model_id)
+        if check is not None:
+            try:
+                check.require(f"'{model_id or self._llm_config.model_id}'", SKIP_CHECK)
+            except InfraError as error:
+                raise RefusedError(str(error), _UNAVAILABLE) from None
+
+    async def policy_check(self) -> PolicyCheck | None:
+        """Loads the model that the call is multiplexed to, or else the base, and returns its check:
+        None if it has no probe. Raises RefusedError if it cannot be loaded or the check fails."""
+        await self._maybe_resolve_lora_from_multiplex()
+        return self._checks[serve.get_multiplexed_model_id()]
+
+    async def _check(self, model_id: str) -> PolicyCheck | None:
+        """Compares a loaded adapter, or the base if `model_id` is empty, with its probe, once."""
+        if model_id in self._checks:
+            return self._checks[model_id]
+        check = None
+        if self._checks_policies and (probe := await asyncio.to_thread(self._probe, model_id)):
+            llm = self.engine._engine_client
+            adapter = self.engine._oai_models.lora_requests[model_id] if model_id else None
+            tokens = probe.token_ids[: llm.model_config.max_model_len - 1]
+            dtype = str(llm.model_config.dtype).removeprefix("torch.")
+            check = probe.check(await prompt_logprobs(llm, tokens, adapter), dtype)
+            _logger.info("%s: policy check: %s", model_id or self._llm_config.model_id, check)
+        self._checks[model_id] = check
+        return check
+
+    def _probe(self, model_id: str) -> Probe | None:
+        try:
+            return on_this_node(self._catalogue.adapter(model_id) if model_id else self._base).probe
+        except (HaloforgeError, OSError) as error:
+            _logger.warning("%s", error)
+            reason = "the model's probe cannot be read; the server's log says why"
+            raise RefusedError(reason, _UNAVAILABLE) from None
 
 
 class AdapterLoader:

@@ -48,8 +48,9 @@ def pipeline(settings: Settings, fresh: bool = False) -> dict[str, Result]:
         clock = StageTimer(output / SECONDS, partial(_stage, session))
         skipped = () if settings.sft.data else ("sft", "benchmark sft")
         session.report.plan([stage for stage in _STAGES if stage not in skipped])
+        session.resumes = first = output / "benchmark" / "base"
         base = session.policy(None if settings.sft.data else settings.raft.checkpoint)
-        if _of_another(output / "benchmark" / "base", base):  # begun when that was ignored
+        if _of_another(first, base):  # begun when that was ignored
             base = session.policy(None)
         session.check_memory(base, "engines", "trainers")
         start = f"SFT on {settings.sft.data}, then RAFT" if settings.sft.data else "RAFT"

@@ -11,7 +11,7 @@ from haloforge.config import Settings, save_settings
 from haloforge.errors import InputError
 from haloforge.model.policy import Policy, resolve_policy
 from haloforge.runtime.session import Session
-from haloforge.runtime.update import check_trainable, fitted, is_trained, update_policy
+from haloforge.runtime.update import check_trainable, fitted, is_trained, tuned, update_policy
 from haloforge.schema import Message, digest, digest_of
 from haloforge.store.layout import FINAL, IDENTITY
 from haloforge.store.run import identity_of, open_run
@@ -118,7 +118,8 @@ def preview(session: Session, policy: Policy, batch: bool, numbers: bool) -> Pre
         messages, policy.base.path, training.max_length, thoughts=training.thoughts
     )
     place = session.placement
-    training = fitted(training, len(rows), place).on(gpu=place.gpus_per_trainer > 0)
+    training = tuned(session, policy, fitted(training, len(rows), place), place)
+    training = training.on(gpu=place.gpus_per_trainer > 0)
     warmup_steps(StepPlan.of(examples.lengths(), training).num_steps, training)
     workers = training.workers or 1
     sizes = None

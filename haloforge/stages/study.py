@@ -14,6 +14,7 @@ from haloforge.benchmark.summary import Estimates, paired_name, pairs
 from haloforge.config import Settings
 from haloforge.errors import HaloforgeError, InputError
 from haloforge.files.jsonl import write_lines
+from haloforge.runtime.default_model import FORMER_GPU_DEFAULT, began_with_former_default
 from haloforge.schema import digest
 from haloforge.stages.pipeline import SUMMARY, pipeline
 from haloforge.store.outputs import Outputs, archive, is_free, never
@@ -58,11 +59,20 @@ def study(runs: Sequence[Settings], results: Path, fresh: bool = False) -> Study
             records[settings.seed] = _read(path, settings)
     for settings in runs:
         if settings.seed not in records:
-            record = _record(settings, pipeline(settings))
+            record = _record(settings, pipeline(_with_model_of(runs[0], settings)))
             with outputs[settings.seed].making() as [made]:
                 write_lines(made, [_as_text(record)])
             records[settings.seed] = record
     return pool([records[settings.seed] for settings in runs], runs[0].benchmark.resamples)
+
+
+def _with_model_of(first: Settings, settings: Settings) -> Settings:
+    """`settings` with the model that the `first` seed began with, if the default has changed."""
+    if settings.model is None and began_with_former_default(
+        run_folder(first.output) / "benchmark" / "base"
+    ):
+        return settings.model_copy(update={"model": FORMER_GPU_DEFAULT})
+    return settings
 
 
 def pool(records: Sequence[Mapping[str, Any]], resamples: int) -> Study:

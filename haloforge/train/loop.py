@@ -19,9 +19,10 @@ import ray.train
 import torch
 import torch.distributed
 
-from haloforge.errors import HaloforgeError, InfraError, InputError, ResourceError
+from haloforge.errors import HaloforgeError, InfraError, InputError, TrainerMemoryError
 from haloforge.model.accelerator import choose_accelerator
 from haloforge.model.places import Places
+from haloforge.store.layout import PROBE
 from haloforge.train.checkpoint import Checkpoint, Checkpoints, Position
 from haloforge.train.examples import Examples
 from haloforge.train.loss import (
@@ -36,6 +37,7 @@ from haloforge.train.loss import (
 from haloforge.train.metrics import StepMetrics
 from haloforge.train.objectives import Objective
 from haloforge.train.plan import StepPlan, learning_rate
+from haloforge.train.probe import measure_probe, score_probe
 from haloforge.train.settings import TrainSettings
 
 PATIENCE_S = 4 * 3600
@@ -51,7 +53,7 @@ class TrainJob:
     `run` is a digest of all that determines the weights, and names the run's checkpoints in the
     place `checkpoints`. `examples` and `validation` are object refs to Examples, `deepspeed` is the
     user's own configuration, `progress` a handle to `Progress`. `sampler` has the base and the
-    adapter that drew the examples, where those are others.
+    adapter that drew the examples, where those are others. `probe` has the tokens of the probe.
     """
 
     run: str
@@ -67,6 +69,7 @@ class TrainJob:
     progress: Any
     checkpoints: str
     sampler: tuple[Path, Path | None] | None = None
+    probe: tuple[int, ...] = ()
 
 
 def train_worker(config: dict[str, TrainJob]) -> None:
@@ -116,6 +119,7 @@ class _Worker:
             gc.collect()
             torch.cuda.empty_cache()
         self._start(job.base_path, job.adapter_path)
+        self._probe_at_start = score_probe(self._engine, job.probe) if job.probe else []
         self._reference = self._compare() if job.objective.has_ratio else None
         if job.sampler is None:
             reference, sampled_at = self._reference, job.objective.sampled_at
@@ -164,6 +168,10 @@ class _Worker:
 
         with TemporaryDirectory() as folder:
             save_trained(self._engine, Path(folder))
+            if tokens := self._job.probe:
+                probe = measure_probe(self._engine, tokens, self._probe_at_start, self._settings)
+                if self._rank == 0:
+                    Path(folder, PROBE).write_text(probe.model_dump_json() + "\n")
             for path in sorted(Path(folder).iterdir()):
                 if path.suffix in (".json", ".safetensors"):
                     ray.get(self._job.progress.keep.remote(path.name, path.read_bytes()))
@@ -352,7 +360,7 @@ def out_of_memory_named(settings: TrainSettings) -> Iterator[None]:
         if not isinstance(error, torch.OutOfMemoryError) and "allocate memory" not in str(error):
             raise
         again = "" if settings.gradient_checkpointing else ", or set train.gradient_checkpointing"
-        raise ResourceError(
+        raise TrainerMemoryError(
             "training ran out of memory: lower train.micro_batch_size "
             f"(now {settings.micro_batch_size or 'auto'}) or train.max_length "
             f"(now {settings.max_length}){again}"

@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 import torch
 from peft import LoraConfig, PeftModel, get_peft_model, prepare_model_for_kbit_training
+from safetensors import safe_open
 from transformers import AutoModelForCausalLM, BitsAndBytesConfig, PretrainedConfig
 
 from haloforge.errors import InputError, ResourceError
@@ -16,7 +17,7 @@ def load_policy(
     base_path: Path, adapter_path: Path | None, settings: TrainSettings
 ) -> torch.nn.Module:
     """The base with the adapter at `adapter_path` or a new one, seeded; without `settings.use_lora`
-    the base with all weights trainable."""
+    the base with all weights trainable. An existing adapter is loaded in fp32, as it was saved."""
     dtype = torch.bfloat16 if settings.dtype == "bf16" else torch.float32
     options = {"quantization_config": _four_bits(dtype)} if settings.load_in_4bit else {}
     base = AutoModelForCausalLM.from_pretrained(base_path, dtype=dtype, **options)
@@ -34,11 +35,27 @@ def load_policy(
             base,
             adapter_path,
             is_trainable=True,
-            autocast_adapter_dtype=False,
+            autocast_adapter_dtype=True,
             torch_device="cpu",  # by default each worker would load it onto GPU 0
         )
     torch.manual_seed(settings.seed)
     return _with_adapter(base, settings)
+
+
+def stored_in_fp32(folder: Path) -> bool:
+    """Whether the model in `folder` has fp32 weights, which loading it in bf16 would round."""
+    for path in folder.glob("*.safetensors"):
+        with safe_open(path, "pt") as file:
+            slices = map(file.get_slice, file.keys())
+            if any(each.get_dtype() == "F32" and len(each.get_shape()) > 1 for each in slices):
+                return True
+    return False
+
+
+def load_fp32_weights(folder: Path) -> dict[str, torch.Tensor]:
+    """All parameters of the model in `folder` by name, in fp32 in the host's memory."""
+    model = AutoModelForCausalLM.from_pretrained(folder, dtype=torch.float32)
+    return {name: weight.detach() for name, weight in model.named_parameters()}
 
 
 class ModelSize(NamedTuple):

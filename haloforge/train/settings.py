@@ -57,7 +57,8 @@ class TrainSettings(Section):
     """Packed sequences at once on each worker; None takes as many as fit in
     `micro_batch_tokens`."""
     micro_batch_tokens: int | None = Field(None, ge=1)
-    """None is 4,096 on a GPU and 1,024 on a CPU, where more are slower."""
+    """Maximum tokens in a micro-batch. None is 4,096 to 16,384 on a GPU, depending on its memory,
+    and 1,024 on a CPU, where more are slower."""
     learning_rate: float = Field(2e-4, gt=0, allow_inf_nan=False)
     schedule: Literal["cosine", "linear", "constant"] = "cosine"
     warmup_ratio: float = Field(0.03, ge=0, le=1)
@@ -75,14 +76,16 @@ class TrainSettings(Section):
     cpu_offload: bool = False
     """Keep the optimizer, and at stage 3 the weights, in the host's memory."""
     gradient_checkpointing: bool | None = None
-    """Compute activations twice instead of keeping them; None does so on GPUs."""
+    """Compute activations twice instead of keeping them; None does so on a GPU that has too little
+    memory to keep them."""
     load_in_4bit: bool = False
     """Freeze the base in four bits (QLoRA)."""
     deepspeed: str | None = None
     """A DeepSpeed JSON of your own; what it sets is taken from it, and refused where it was set
     otherwise here."""
     workers: int | None = Field(None, ge=1)
-    """None for as many as there are GPUs, or as the CPUs allow."""
+    """None for as many as there are GPUs, or as the CPUs allow. With ZeRO 3 it is at most the GPUs
+    of one node, if a node has several."""
     eval_steps: int | None = Field(None, ge=1)
     """Steps between two validations; None for each epoch."""
     patience: int | None = Field(None, ge=1)

@@ -41,7 +41,27 @@ def write_state(engine: Any, state: Mapping[str, Tensor], step: int) -> None:
         }
         _write(engine, weight, whole)
     for moments in _inner(engine).state.values():
-        moments["step"] = torch.tensor(float(step))
+        moments["step"].fill_(step)  # in place: the fused AdamW keeps it on the GPU
+
+
+def read_weights(engine: Any) -> dict[str, Tensor]:
+    """The optimizer's fp32 master weights by name, on rank 0; empty elsewhere. Every rank must call
+    it."""
+    weights: dict[str, Tensor] = {}
+    for name, weight in _trained(engine):
+        whole = _read_weight(engine, weight)
+        if engine.global_rank == 0:
+            weights[name] = whole.cpu().clone()
+    return weights
+
+
+def write_weights(engine: Any, weights: Mapping[str, Tensor]) -> None:
+    """Sets the fp32 master weights, and the model's rounded copies of them. Only rank 0 needs
+    `weights`, but every rank must call it."""
+    for name, weight in _trained(engine):
+        shape = getattr(weight, "ds_shape", weight.shape)
+        whole = _from_rank_0(engine, weights[name] if engine.global_rank == 0 else None, shape)
+        _write(engine, weight, {WEIGHT: whole})
 
 
 def _trained(engine: Any) -> Iterator[tuple[str, Parameter]]:
@@ -66,25 +86,32 @@ def _master(engine: Any, weight: Parameter) -> Tensor:
     raise KeyError("a trained weight is not in the optimizer")
 
 
+def _read_weight(engine: Any, weight: Parameter) -> Tensor:
+    if engine.zero_optimization_stage():
+        return deepspeed.utils.safe_get_full_fp32_param(weight)
+    return _master(engine, weight).detach().float()
+
+
 def _read(engine: Any, weight: Parameter) -> dict[str, Tensor]:
     if engine.zero_optimization_stage():
         whole = {
             kind: deepspeed.utils.safe_get_full_optimizer_state(weight, kind) for kind in MOMENTS
         }
-        return {WEIGHT: deepspeed.utils.safe_get_full_fp32_param(weight), **whole}
-    master = _master(engine, weight)
-    moments = _inner(engine).state[master]
-    return {WEIGHT: master.detach().float(), **{kind: moments[kind] for kind in MOMENTS}}
+    else:
+        moments = _inner(engine).state[_master(engine, weight)]
+        whole = {kind: moments[kind] for kind in MOMENTS}
+    return {WEIGHT: _read_weight(engine, weight), **whole}
 
 
 @torch.no_grad()
 def _write(engine: Any, weight: Parameter, whole: dict[str, Tensor]) -> None:
+    moments = [kind for kind in MOMENTS if kind in whole]
     if engine.zero_optimization_stage():
         if hasattr(weight, "ds_tensor"):
             _write_shard(weight, whole)
         else:
             deepspeed.utils.safe_set_full_fp32_param(weight, whole[WEIGHT])
-            for kind in MOMENTS:
+            for kind in moments:
                 deepspeed.utils.safe_set_full_optimizer_state(weight, whole[kind], kind)
         # These set only the optimizer's fp32 copy, not the weights that the model computes with.
         with deepspeed.zero.GatheredParameters([weight], modifier_rank=0):
@@ -93,7 +120,7 @@ def _write(engine: Any, weight: Parameter, whole: dict[str, Tensor]) -> None:
     master = _master(engine, weight)
     master.copy_(whole[WEIGHT])
     weight.copy_(whole[WEIGHT])
-    for kind in MOMENTS:
+    for kind in moments:
         _inner(engine).state[master][kind].copy_(whole[kind])
 
 

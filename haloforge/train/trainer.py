@@ -27,7 +27,7 @@ from haloforge.model.places import HERE, Places
 from haloforge.schema import digest
 from haloforge.store.remote import checkpoints_of
 from haloforge.store.run import identity_of, write_atomic
-from haloforge.tasks.chat import ensure_template
+from haloforge.tasks.chat import ensure_template, tokenizer_in
 from haloforge.train.attempts import Attempts
 from haloforge.train.checkpoint import Checkpoints
 from haloforge.train.deepspeed_config import adamw_options, read_deepspeed
@@ -36,6 +36,7 @@ from haloforge.train.loop import PATIENCE_S, TrainJob, train_worker
 from haloforge.train.metrics import MetricsLog, StepMetrics
 from haloforge.train.objectives import RAFT, Objective
 from haloforge.train.plan import StepPlan, warmup_steps
+from haloforge.train.probe import probe_tokens
 from haloforge.train.progress import start_progress
 from haloforge.train.rendezvous import MeetingConfig
 from haloforge.train.settings import NOT_LEARNED, TrainSettings
@@ -169,6 +170,7 @@ def train(
         progress=start_progress(partial.resolve()),
         checkpoints=place,
         sampler=sampler if sampler != (base_path, adapter_path) else None,
+        probe=tuple(probe_tokens(tokenizer_in(str(base_path)))),
     )
     try:
         with (

@@ -2,7 +2,7 @@
 # the trainer, so that rows are short and few at a time. Slow, but whole;
 # train.load_in_4bit leaves the trainer more room (pip install bitsandbytes), the engine none.
 # NOT TRIED: no GPU was at hand. `halo-forge plan --config` tells what it takes. Fill in your problems.
-# Needs an NVIDIA driver 580 or newer, 128 GB of memory and 130 GB of disk a node.
+# Needs an NVIDIA driver 580 or newer, 128 GB of memory and 70 GB of disk a node.
 # A cycle on H100s: 197 min and the trainers' start (computed, not measured).
 model: Qwen/Qwen2.5-Coder-32B-Instruct
 language: cpp

@@ -1,7 +1,7 @@
 # A 32B model on eight nodes of eight GPUs, and four of CPUs alone; all judge. Engines of two GPUs
 # fill seven nodes, the trainers share the base on the eighth.
 # NOT TRIED: no GPU was at hand. `halo-forge plan --config` tells what it takes. Fill in your problems.
-# Needs an NVIDIA driver 580 or newer, 192 GB of memory and 130 GB of disk a node.
+# Needs an NVIDIA driver 580 or newer, 192 GB of memory and 70 GB of disk a node.
 # A cycle on H100s: 3 min and the trainers' start (computed, not measured).
 model: Qwen/Qwen2.5-Coder-32B-Instruct
 language: cpp

@@ -1,7 +1,7 @@
 # A 32B model on a node of eight GPUs: two engines of two GPUs, four trainers that share the base.
 # NOT TRIED: no GPU was at hand. `halo-forge plan --config` tells what it takes. Fill in your problems.
-# Needs an NVIDIA driver 580 or newer, 178 GB of memory and 130 GB of disk a node.
-# A cycle on H100s: 19 min and the trainers' start (computed, not measured).
+# Needs an NVIDIA driver 580 or newer, 178 GB of memory and 70 GB of disk a node.
+# A cycle on H100s: 20 min and the trainers' start (computed, not measured).
 model: Qwen/Qwen2.5-Coder-32B-Instruct
 language: cpp
 output: runs/qwen-32b-8gpu

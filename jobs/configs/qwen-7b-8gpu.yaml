@@ -1,6 +1,6 @@
 # A 7B model on a node of eight GPUs: an engine and a trainer on each, in turn.
 # NOT TRIED: no GPU was at hand. `halo-forge plan --config` tells what it takes. Fill in your problems.
-# Needs an NVIDIA driver 580 or newer, 275 GB of memory and 31 GB of disk a node.
+# Needs an NVIDIA driver 580 or newer, 275 GB of memory and 17 GB of disk a node.
 # A cycle on H100s: 2 min and the trainers' start (computed, not measured).
 model: Qwen/Qwen2.5-Coder-7B-Instruct
 language: cpp

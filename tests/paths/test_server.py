@@ -6,7 +6,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from tests.adapters import random_adapter
+from tests.adapters import probed_adapter, rename_layers
 from tests.serving import served
 
 PAGE = Path(__file__).parents[2] / "docs" / "serve.md"
@@ -14,7 +14,7 @@ KEY = "key-of-the-test"
 
 
 def test_the_page_s_client_and_curl_are_answered(tiny_model, tmp_path):
-    random_adapter(tiny_model, tmp_path / "raft" / "cycle_1_final", 1)
+    probed_adapter(tiny_model, tmp_path / "raft" / "cycle_1_final", 1, std=0.3)
     models, key = [str(tmp_path / "raft")], {"HALOFORGE_API_KEY": KEY}
     with served(models, tmp_path / "log", "rollout.kv_cache_gb=0.1", environment=key) as server:
         text = PAGE.read_text().replace("http://127.0.0.1:8000/v1", server.address)
@@ -29,3 +29,8 @@ def test_the_page_s_client_and_curl_are_answered(tiny_model, tmp_path):
         assert done.returncode == 0 and len(done.stdout) > 20, done.stderr
         done = subprocess.run(["sh", "-c", asked], timeout=200, **run)
         assert json.loads(done.stdout)["choices"][0]["message"]["content"], done.stdout
+        assert re.search(r"latest: policy check: (99|100)\.\d%", (tmp_path / "log").read_text())
+        rename_layers(probed_adapter(tiny_model, tmp_path / "raft" / "cycle_2_final", 2))
+        asked = asked.replace('"latest"', '"cycle_2_final"')
+        done = subprocess.run(["sh", "-c", asked], timeout=200, **run)
+        assert "has no effect" in json.loads(done.stdout)["error"]["message"], done.stdout

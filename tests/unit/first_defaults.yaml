@@ -24,6 +24,7 @@ RolloutSettings.stop_at_fence: true
 RolloutSettings.logprobs: false
 RolloutSettings.start_timeout_s: 600
 RolloutSettings.max_restarts: 3
+RolloutSettings.check_policy: true
 VerifySettings.verifier: auto
 VerifySettings.actors: null
 VerifySettings.min_actors: null

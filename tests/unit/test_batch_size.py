@@ -48,6 +48,7 @@ def stopped(tmp_path, monkeypatch):
 
     def begin(gpus):
         session = SimpleNamespace(report=Report(), observer=unobserved())
+        session.ran_out_of_memory, session.gpu_memory_gb = False, lambda: None
         session.rest_engines, session.room_for_trainers = lambda: None, lambda: on(gpus)
         policy = SimpleNamespace(base=SimpleNamespace(path=None), adapter=None)
         rows, target = [{}] * 10_000, tmp_path / "final"

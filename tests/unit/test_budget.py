@@ -101,7 +101,8 @@ def sample(tmp_path, monkeypatch):
 
     def run(budget, engines=True):
         session.engines = lambda _: pool_of([Engine()]) if engines else pytest.fail("started")
-        draw = Draw(None, problems, 4, SAMPLING, "run", 1, tmp_path, "toy", budget=budget)
+        policy = pool_of([None]).policy
+        draw = Draw(policy, problems, 4, SAMPLING, "run", 1, tmp_path, "toy", budget=budget)
         sampling.draw_and_judge(session, draw)
         return len(list(committed_keys(tmp_path)))
 

@@ -190,6 +190,17 @@ def test_it_sleeps_when_drained_and_wakes_for_the_next(actor, engine):
     ]
 
 
+def test_weights_that_sleep_drops_are_loaded_again(actor, engine):
+    async def run():
+        await actor.set_policy(ONE)
+        await actor.sleep()
+        await ask(actor, ONE)
+
+    engine.sleep_drops_weights = True
+    asyncio.run(run())
+    assert engine.calls == ["take one", "sleep", "wake", "take one", "answer by one"]
+
+
 @pytest.mark.parametrize("patience", [0.0, 60.0])
 def test_it_wakes_once_the_trainer_s_memory_is_free(actor, engine, monkeypatch, patience):
     left = [RuntimeError("Call to wake_up method failed: CUDA Error: out of memory")] * 2

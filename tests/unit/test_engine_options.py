@@ -17,6 +17,7 @@ from haloforge.placement import Cluster, place
 from haloforge.rollout.engine import EngineSpec
 from haloforge.rollout.pool import actor_options
 from haloforge.rollout.settings import RolloutSettings
+from haloforge.rollout.swap import prefers_lora
 from haloforge.rollout.vllm_engine import engine_arguments
 from haloforge.train.settings import TrainSettings
 from haloforge.train.trainer import _scaling
@@ -53,7 +54,7 @@ def told(cluster, settings, training):
         cluster, settings.engines, settings.tensor_parallel, training.workers, settings.placement
     )
     base = Base("model", "model", Path("/models/model"), "digest")
-    rank = training.lora.rank if settings.policy_swap == "lora" else 0
+    rank = training.lora.rank if prefers_lora(settings, on_gpu=cluster.gpus > 0) else 0
     spec = EngineSpec(base, settings, (2,), sleeps=plan.engines_sleep, lora_rank=rank)
     with (
         patch("ray.cluster_resources", lambda: {"CPU": cluster.cpus, "GPU": cluster.gpus}),

@@ -142,8 +142,8 @@ def test_the_pipeline_takes_it(name):
         ("qwen-32b-1gpu", "plan.gpu_memory_gb=47", "an engine needs .* on each of its 1 GPUs"),
         ("qwen-32b-1gpu", "train.max_length=4096", "a trainer takes .* of its GPU"),
         ("qwen-32b-1gpu", "rollout.kv_cache_gb=20", "lower rollout.kv_cache_gb"),
-        ("qwen-32b-1gpu", "plan.node_memory_gb=128", "to swap the policy, a node"),
-        ("qwen-7b-8gpu", "plan.disk_gb=30", "GB of disk"),
+        ("qwen-32b-1gpu", "plan.node_memory_gb=120", "to train, a node"),
+        ("qwen-7b-8gpu", "plan.disk_gb=15", "GB of disk"),
     ],
 )
 def test_less_room_or_more_to_hold_does_not_fit(name, change, told):

@@ -104,7 +104,8 @@ def test_unless_told_otherwise_all_gpus_sample_and_train(gpus, given, engines, t
         ([], 128, 8),
         (["train.batch_size=null"], 128, 128),  # it grows where the rows are many
         (["train.batch_size=512"], 128, 128),
-        (["train.zero_stage=3"], 128, 128),  # they share the model's memory
+        (["train.zero_stage=3"], 128, 8),  # they share the model's memory within a node
+        (["train.zero_stage=2"], 128, 128),
         (["train.workers=16"], 128, 16),
         (["rollout.tensor_parallel=2"], 60, 8),
         (["rollout.placement=disaggregated"], 120, 8),

@@ -264,6 +264,7 @@ def test_requests_that_come_together_for_an_adapter_load_it_once(monkeypatch):
     async def all_at_once():
         server = AdapterServer.__new__(AdapterServer)
         server._loading = defaultdict(asyncio.Lock)
+        server._checks, server._checks_policies = {}, False
         server.engine, server._load_model = Engine(), load
         server._llm_config = SimpleNamespace(lora_config=True)
         await asyncio.gather(*(server._maybe_resolve_lora_from_multiplex() for _ in range(4)))

@@ -24,7 +24,7 @@ vllm:
   disable_log_stats: true
   seed: 0
   generation_config: vllm
-  enable_lora: false
+  enable_lora: true
   max_lora_rank: 16
 engine_actor:
   name: engine-0

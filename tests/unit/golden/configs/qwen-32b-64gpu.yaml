@@ -24,8 +24,11 @@ vllm:
   disable_log_stats: true
   seed: 0
   generation_config: vllm
-  enable_lora: false
+  enable_lora: true
   max_lora_rank: 16
+  compilation_config:
+    pass_config:
+      fuse_allreduce_rms: false
 engine_actor:
   name: engine-0
   num_cpus: 6.0

@@ -1,0 +1,66 @@
+"""Merges an adapter for use elsewhere, without losing its update."""
+
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Literal
+
+from haloforge.model.lora import MIN_KEPT, Update
+from haloforge.model.policy import Policy
+from haloforge.model.precision import cpu_has_bf16
+from haloforge.model.probe import PolicyCheck, Probe
+from haloforge.model.scoring import score_tokens
+from haloforge.store.layout import POLICY_CHECK
+
+
+@dataclass(frozen=True)
+class Merged:
+    """`kept_in_bf16` is the fraction of the update that survives rounding to bf16. `check` is None
+    if the adapter has no probe or the check was turned off."""
+
+    dtype: Literal["bf16", "fp32"]
+    kept_in_bf16: float
+    check: PolicyCheck | None
+
+    @property
+    def warning(self) -> str | None:
+        """What the user must know about rounding, if anything."""
+        if self.kept_in_bf16 >= MIN_KEPT:
+            return None
+        lost = f"{1 - self.kept_in_bf16:.0%} of this adapter's update"
+        if self.dtype == "bf16":
+            return f"rounding to bf16 lost {lost}: use --dtype fp32, or the adapter unmerged"
+        return (
+            f"the model is in fp32, because rounding to bf16 would lose {lost}: load it in float32 "
+            "too, or use the adapter unmerged"
+        )
+
+
+def export_merged(
+    policy: Policy, folder: Path, dtype: Literal["auto", "bf16", "fp32"], check: bool
+) -> Merged:
+    """Writes `policy` as one model and compares that with the adapter's probe. With `auto` the
+    model is in bf16, unless that would lose more than a tenth of the update.
+
+    Raises what `Policy.merge_into` raises, and InfraError if the check fails.
+    """
+    kept = Update.of(policy.base.path, policy.require_mergeable()).kept("bfloat16")
+    if dtype == "auto":
+        dtype = "bf16" if kept >= MIN_KEPT else "fp32"
+    probe = policy.probe if check else None
+    policy.merge_into(folder, dtype)
+    if probe is None:
+        return Merged(dtype, kept, None)
+    result = _check(folder, probe, in_bf16=dtype == "bf16")
+    if dtype == "fp32" or kept >= MIN_KEPT:  # otherwise the user chose the loss, and is warned
+        result.require(f"merged into its base, the adapter {policy.name}", "--no-check")
+    (folder / POLICY_CHECK).write_text(result.model_dump_json(indent=2) + "\n")
+    return Merged(dtype, kept, result)
+
+
+def _check(folder: Path, probe: Probe, in_bf16: bool) -> PolicyCheck:
+    import torch
+    from transformers import AutoModelForCausalLM
+
+    computed = torch.bfloat16 if in_bf16 and cpu_has_bf16() else torch.float32
+    model = AutoModelForCausalLM.from_pretrained(folder, dtype=computed).eval()
+    return probe.check(score_tokens(model, probe.token_ids), "bfloat16" if in_bf16 else "float32")

@@ -1,0 +1,129 @@
+"""Reads a LoRA adapter as changes to the tensors of its base's files, without loading a model."""
+
+import json
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from safetensors import SafetensorError, safe_open
+
+from haloforge.errors import InputError, first_line
+
+if TYPE_CHECKING:
+    from torch import Tensor
+
+MIN_KEPT = 0.9
+"""The fraction of an update that must survive when merged weights are rounded."""
+WEIGHTS, INDEX = "model.safetensors", "model.safetensors.index.json"
+_ADAPTER = "adapter_model.safetensors"
+_PREFIX, _A, _B = "base_model.model.", ".lora_A.weight", ".lora_B.weight"
+# With any of these options of PEFT, an adapter does more than add one multiple of B A to matrices.
+_VARIANTS = (
+    *("use_dora", "use_qalora", "use_bdlora", "lora_bias", "rank_pattern", "alpha_pattern"),
+    *("modules_to_save", "trainable_token_indices", "target_parameters", "layer_replication"),
+    "alora_invocation_tokens",
+)
+_SAMPLED_ROWS = 64  # of each matrix
+
+
+def is_plain(adapter: Path) -> bool:
+    """Whether the adapter in this folder is LoRA without any of PEFT's variants, which vLLM
+    refuses or ignores."""
+    config = _config(adapter)
+    return (
+        config.get("peft_type", "LORA") == "LORA"
+        and config.get("bias", "none") == "none"
+        # Other initializations, such as PiSSA, change the base when PEFT loads the adapter.
+        and config.get("init_lora_weights", True) in (True, False, "gaussian")
+        and not any(config.get(option) for option in _VARIANTS)
+    )
+
+
+def _config(adapter: Path) -> dict[str, Any]:
+    return dict(json.loads((adapter / "adapter_config.json").read_text()))
+
+
+def tensor_files(base: Path) -> dict[str, Path]:
+    """The file of each tensor of the model in `base`; empty if it has no safetensors."""
+    if (base / WEIGHTS).is_file():
+        return dict.fromkeys(_shapes(base / WEIGHTS), base / WEIGHTS)
+    if not (base / INDEX).is_file():
+        return {}
+    names = json.loads((base / INDEX).read_text())["weight_map"]
+    return {name: base / file for name, file in names.items()}
+
+
+def _shapes(path: Path) -> dict[str, list[int]]:
+    try:
+        with safe_open(path, "np") as file:
+            return {name: file.get_slice(name).get_shape() for name in file.offset_keys()}
+    except SafetensorError as error:
+        raise InputError(f"{path}: cannot be read ({first_line(error)})") from None
+
+
+@dataclass(frozen=True)
+class Update:
+    """The changes that an adapter makes to its base (LoRA, Hu et al. 2021).
+
+    `targets` has the file of each matrix W of the base that becomes W + scale B A. If `complete`,
+    the adapter changes nothing else. Otherwise only PEFT can merge it.
+    """
+
+    adapter: Path
+    targets: Mapping[str, Path]
+    scale: float
+    complete: bool
+
+    @classmethod
+    def of(cls, base: Path, adapter: Path) -> "Update":
+        """The update of the adapter in the folder `adapter`. Reads only the headers of files."""
+        config, files = _config(adapter), tensor_files(base)
+        if config.get("fan_in_fan_out") or not (adapter / _ADAPTER).is_file():
+            return cls(adapter, {}, 0.0, complete=False)
+        own = _shapes(adapter / _ADAPTER)
+        shapes = {
+            name: shape for path in {*files.values()} for name, shape in _shapes(path).items()
+        }
+        targets = {
+            name: path
+            for name, path in files.items()
+            if (a := own.get(_key(name, _A)))
+            and (b := own.get(_key(name, _B)))
+            and shapes[name] == [b[0], *a[1:]]
+        }
+        complete = is_plain(adapter) and bool(targets) and 2 * len(targets) == len(own)
+        rank = config.get("r", 1)
+        scale = config.get("lora_alpha", rank) / (rank**0.5 if config.get("use_rslora") else rank)
+        return cls(adapter, targets, scale, complete)
+
+    def change(self, name: str, rows: int | None = None) -> "Tensor":
+        """What is added to the matrix `name`, or to its first `rows`, in fp32."""
+        with safe_open(self.adapter / _ADAPTER, "pt") as file:
+            a, b = (file.get_tensor(_key(name, part)).float() for part in (_A, _B))
+        return (b[:rows] @ a).mul_(self.scale)
+
+    def kept(self, dtype: str) -> float:
+        """The fraction of the update that is left when the merged weights are rounded to `dtype`,
+        such as 'bfloat16': the projection of the rounded change on the exact one.
+
+        A base in bf16 is already on that grid, so a change of less than half a step is lost
+        altogether. Reads a few rows of each matrix. Returns 1 if there is nothing to compare.
+        """
+        if dtype == "float32":
+            return 1.0
+        import torch
+
+        low, left, whole = getattr(torch, dtype), 0.0, 0.0
+        for name, path in self.targets.items():
+            change = self.change(name, _SAMPLED_ROWS)
+            with safe_open(path, "pt") as file:
+                weight = file.get_slice(name)[: len(change)].float()
+            rounded = (weight + change).to(low).float() - weight.to(low).float()
+            left += float((rounded * change).sum())
+            whole += float(change.square().sum())
+        return left / whole if whole else 1.0
+
+
+def _key(name: str, part: str) -> str:
+    return f"{_PREFIX}{name.removesuffix('.weight')}{part}"

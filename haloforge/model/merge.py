@@ -1,0 +1,126 @@
+"""Writes a base and its adapter as one model."""
+
+import json
+import os
+import shutil
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from safetensors import safe_open
+
+from haloforge.model.accelerator import choose_accelerator
+from haloforge.model.lora import INDEX, WEIGHTS, Update, tensor_files
+
+if TYPE_CHECKING:
+    from torch import Tensor
+
+SHARD_BYTES = 2**31
+"""A merge holds about one file of this size in memory."""
+_MAX_THREADS = 16
+
+
+def merge(base: Path, adapter: Path, folder: Path, dtype: str) -> None:
+    """Merges in fp32 and saves the model in `folder` in `dtype`, 'bfloat16' or 'float32'."""
+    choose_accelerator()
+    from transformers import AutoTokenizer
+
+    update = Update.of(base, adapter)
+    folder.mkdir(parents=True, exist_ok=True)
+    with _all_cores():
+        if update.complete:
+            _write_shards(_merged_tensors(base, update, dtype), folder)
+            _copy_configuration(base, folder, dtype)
+        else:
+            _merge_with_peft(base, adapter, folder, dtype)
+    has_own = (adapter / "tokenizer_config.json").is_file()  # PEFT's may have none
+    AutoTokenizer.from_pretrained(adapter if has_own else base).save_pretrained(folder)
+
+
+@contextmanager
+def _all_cores() -> Iterator[None]:
+    """Ray gives an engine's actor only as many threads as it reserves CPUs, though every GPU of
+    the node waits for the merge."""
+    import torch
+
+    before = torch.get_num_threads()
+    torch.set_num_threads(min(_MAX_THREADS, len(os.sched_getaffinity(0))))
+    try:
+        yield
+    finally:
+        torch.set_num_threads(before)
+
+
+def _merged_tensors(base: Path, update: Update, dtype: str) -> Iterator[tuple[str, "Tensor"]]:
+    """Each tensor of the merged model. Tensors that the base keeps in fp32 beside matrices in a
+    shorter type, such as a router's bias, stay in fp32."""
+    import torch
+
+    target = getattr(torch, dtype)
+    name, path = next(iter(update.targets.items()))
+    with safe_open(path, "pt") as file:
+        usual = file.get_slice(name)[:1].dtype
+    for name, path in tensor_files(base).items():
+        with safe_open(path, "pt") as file:
+            tensor = file.get_tensor(name)
+        if name in update.targets:
+            tensor = update.change(name).add_(tensor).to(target)
+        elif tensor.dtype == usual:
+            tensor = tensor.to(target)
+        yield name, tensor
+
+
+def _write_shards(tensors: Iterator[tuple[str, "Tensor"]], folder: Path) -> None:
+    """Writes `tensors` in the layout of transformers: one file, or several with an index."""
+    from safetensors.torch import save_file
+
+    shard: dict[str, Tensor] = {}
+    numbers: dict[str, int] = {}  # of each tensor's file, from 1
+    count = size = total = 0
+
+    def flush() -> None:
+        nonlocal count, size
+        count, size = count + 1, 0
+        save_file(shard, folder / str(count), {"format": "pt"})
+        numbers.update(dict.fromkeys(shard, count))
+        shard.clear()
+
+    for name, tensor in tensors:
+        if shard and size + tensor.nbytes > SHARD_BYTES:
+            flush()
+        shard[name] = tensor
+        size, total = size + tensor.nbytes, total + tensor.nbytes
+    flush()
+    # The files get their names last: these include the count, and no reader takes a part for all.
+    if count == 1:
+        (folder / "1").rename(folder / WEIGHTS)
+        return
+    names = {n: f"model-{n:05d}-of-{count:05d}.safetensors" for n in range(1, count + 1)}
+    for number, name in names.items():
+        (folder / str(number)).rename(folder / name)
+    files = {name: names[number] for name, number in numbers.items()}
+    index = {"metadata": {"total_size": total}, "weight_map": files}
+    (folder / INDEX).write_text(json.dumps(index, indent=2) + "\n")
+
+
+def _copy_configuration(base: Path, folder: Path, dtype: str) -> None:
+    config = json.loads((base / "config.json").read_text())
+    config["dtype"] = dtype
+    for section in (config, *(each for each in config.values() if isinstance(each, dict))):
+        section.update({key: dtype for key in ("dtype", "torch_dtype") if key in section})
+    (folder / "config.json").write_text(json.dumps(config, indent=2) + "\n")
+    for path in (*base.glob("generation_config.json"), *base.glob("*processor_config.json")):
+        shutil.copyfile(path, folder / path.name)
+
+
+def _merge_with_peft(base: Path, adapter: Path, folder: Path, dtype: str) -> None:
+    """Merges any adapter that PEFT knows, with the whole model in memory in fp32."""
+    import torch
+    from peft import PeftModel
+    from transformers import AutoModelForCausalLM
+
+    model = AutoModelForCausalLM.from_pretrained(base, dtype=torch.float32)
+    # By default PEFT loads the adapter onto a GPU, whose memory the engine uses.
+    adapted = PeftModel.from_pretrained(model, adapter, torch_device="cpu")
+    adapted.merge_and_unload().to(getattr(torch, dtype)).save_pretrained(folder)

@@ -1,0 +1,15 @@
+"""Log-probabilities of a text under a model of transformers."""
+
+from collections.abc import Sequence
+from typing import Any
+
+
+def score_tokens(model: Any, token_ids: Sequence[int]) -> list[float]:
+    """The log-probability of each token but the first, in nats. `model` may be wrapped by PEFT or
+    DeepSpeed, and must be in evaluation mode."""
+    import torch
+
+    ids = torch.tensor(token_ids, device=model.device)
+    with torch.no_grad():
+        logits = model(input_ids=ids[None], use_cache=False).logits[0, :-1].float()
+    return list(logits.log_softmax(-1).gather(-1, ids[1:, None])[:, 0].tolist())

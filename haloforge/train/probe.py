@@ -1,0 +1,90 @@
+"""Measures the probe that is stored with a trained policy (see `haloforge.model.probe`)."""
+
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from typing import TYPE_CHECKING, Any
+
+import torch
+
+from haloforge.model.probe import Probe
+from haloforge.model.scoring import score_tokens
+from haloforge.tasks.chat import render_prompt
+from haloforge.train.settings import TrainSettings
+
+if TYPE_CHECKING:
+    from transformers import PreTrainedTokenizerBase
+
+_MAX_TOKENS = 192
+_QUESTION = "Write a program that reads a list of integers and prints its longest rising run."
+_ANSWER = """\
+```python
+numbers = list(map(int, input().split()))
+best = length = 0
+for index, value in enumerate(numbers):
+    length = length + 1 if index and numbers[index - 1] < value else 1
+    best = max(best, length)
+print(best)
+```
+It needs one pass. In C++, start like this:
+```cpp
+#include <iostream>
+int main() {
+    long long value;
+    while (std::cin >> value) {
+"""
+# The largest relative error that is added to the output of a layer. The first is half of bf16's
+# step. The second stands for a base in four bits, since engines use the one that is not quantized.
+_BF16_ERROR, _NF4_ERROR = 2.0**-8, 0.05
+
+
+def probe_tokens(tokenizer: "PreTrainedTokenizerBase") -> list[int]:
+    """The probe as a conversation in the model's chat template. It has none of the user's data."""
+    return render_prompt(tokenizer, [{"role": "user", "content": _QUESTION}], _ANSWER)[:_MAX_TOKENS]
+
+
+def score_probe(engine: Any, token_ids: Sequence[int]) -> list[float]:
+    """The probe's log-probabilities under the engine's current weights. Every rank must call it."""
+    engine.eval()
+    logprobs = score_tokens(engine, token_ids)
+    engine.train()
+    return [round(each, 6) for each in logprobs]
+
+
+def measure_probe(
+    engine: Any, token_ids: Sequence[int], start: list[float], settings: TrainSettings
+) -> Probe:
+    """The probe of the trained policy in `engine`. `start` is the result of `score_probe` before
+    the training. Every rank must call it."""
+    trained, base = score_probe(engine, token_ids), start
+    with _perturbed(engine, _NF4_ERROR if settings.load_in_4bit else _BF16_ERROR):
+        perturbed = score_probe(engine, token_ids)
+    if settings.use_lora:
+        with engine.module.disable_adapter():
+            base = score_probe(engine, token_ids)
+    return Probe(
+        token_ids=list(token_ids),
+        base=base,
+        start=start,
+        trained=trained,
+        perturbed=perturbed,
+        in_fp32=settings.dtype == "fp32" and not settings.load_in_4bit,
+    )
+
+
+@contextmanager
+def _perturbed(engine: Any, size: float) -> Iterator[None]:
+    """Gives the output of every module a random relative error of at most `size`."""
+    generator = torch.Generator(engine.device).manual_seed(0)  # weights may be offloaded
+
+    def perturb(_module: Any, _inputs: Any, output: Any) -> Any:
+        if not (isinstance(output, torch.Tensor) and output.is_floating_point()):
+            return output
+        factor = torch.empty_like(output, dtype=torch.float32)
+        factor.uniform_(1 - size, 1 + size, generator=generator)
+        return (output * factor).to(output.dtype)
+
+    with ExitStack() as hooks:
+        for name, module in engine.module.named_modules():
+            if "lora_" not in name:
+                hooks.enter_context(module.register_forward_hook(perturb))
+        yield

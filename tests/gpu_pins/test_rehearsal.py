@@ -1,0 +1,61 @@
+"""The libraries of the GPU pins import, and accept what haloforge tells them."""
+
+import json
+import subprocess
+import sys
+from importlib import metadata
+from pathlib import Path
+
+import pytest
+
+from haloforge.config import load_settings
+from haloforge.doctor.finding import Status
+from haloforge.doctor.gpu_imports import check_imports
+from haloforge.plan.fit import plan
+from tests.gpu_pins.rehearse import CONFIGS
+
+
+def test_everything_that_a_gpu_run_imports_is_there():
+    finding = check_imports("install the pins")
+    assert finding.status is Status.OK, finding.found
+
+
+def test_the_recorded_requirements_are_those_of_vllm():
+    """`make test` compares the pins with that record."""
+    path = Path(__file__).parents[1] / "unit" / "vllm_requirements.txt"
+    recorded = [line for line in path.read_text().splitlines() if not line.startswith("#")]
+    required = [line for line in metadata.requires("vllm") if "extra ==" not in line]
+    assert recorded == [f"vllm=={metadata.version('vllm')}", *required]
+
+
+@pytest.fixture(scope="module")
+def rehearsed(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("rehearsal")
+    command = [sys.executable, "-m", "tests.gpu_pins.rehearse", folder]
+    done = subprocess.run(command, capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr[-4000:]
+    return json.loads((folder / "result.json").read_text())
+
+
+def test_vllm_finds_gpus_and_warms_up(rehearsed):
+    assert rehearsed["cuda"] and rehearsed["warmed_up"]
+
+
+def test_no_kernel_of_flashinfer_is_compiled(rehearsed):
+    assert rehearsed["compiles"] == [False, False]
+
+
+@pytest.mark.parametrize("path", CONFIGS, ids=lambda path: path.stem)
+def test_vllm_accepts_the_engines_of_each_configuration(rehearsed, path):
+    settings = load_settings(path)
+    assert rehearsed["configs"][path.stem] == {
+        "lora_rank": 16,
+        "sleeps": plan(settings).placement.engines_sleep,
+        "tensor_parallel": settings.rollout.tensor_parallel,
+        "fused_all_reduce": False,
+        "cuda_graphs": "FULL_AND_PIECEWISE",
+    }
+
+
+def test_engines_that_merge_have_no_lora_layers(rehearsed):
+    assert rehearsed["merging"]["lora_rank"] is None
