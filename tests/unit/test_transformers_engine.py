@@ -8,10 +8,11 @@ import pytest
 import torch
 
 from haloforge.model.bases import resolve_base
-from haloforge.model.policy import Policy
+from haloforge.model.policy import Policy, resolve_policy
 from haloforge.rollout.engine import EngineSpec, Prompt
 from haloforge.rollout.settings import RolloutSettings, Sampling
 from haloforge.rollout.transformers_engine import TransformersEngine
+from tests.adapters import probed_adapter
 
 END = 2
 GREEDY = Sampling(temperature=0.0, top_p=1.0, max_tokens=32, stop_at_fence=False, logprobs=True)
@@ -57,3 +58,25 @@ def test_it_draws_by_the_policy_alone_and_keeps_no_scores(engine, monkeypatch):
             assert completion.logprobs == pytest.approx(likeliest.values.tolist(), abs=1e-3)
             assert len(written) == GREEDY.max_tokens or written[-1] == END
     assert [sum(each.nbytes for each in output.scores) for output in outputs] == [0, 0]
+
+
+@pytest.mark.parametrize("lora_rank", [0, 4])
+def test_each_policy_arrives_merged_or_unmerged(tiny_model, tmp_path, monkeypatch, lora_rank):
+    monkeypatch.setenv("OMP_NUM_THREADS", "1")
+    monkeypatch.setattr("haloforge.rollout.engine.cpu_has_bf16", lambda: True)
+    first, second = (
+        resolve_policy(str(probed_adapter(tiny_model, tmp_path / str(seed), seed)))
+        for seed in (1, 2)
+    )
+    engine = TransformersEngine(
+        EngineSpec(first.base, RolloutSettings(), (END,), lora_rank=lora_rank)
+    )
+
+    async def status(policy):
+        await engine.take(policy)
+        assert (await engine.generate(PROMPTS[0], GREEDY)).token_ids
+        return second.probe.check(await engine.score(second.probe.token_ids), engine.dtype).status
+
+    policies = (first, second, resolve_policy(str(tiny_model)))
+    assert [asyncio.run(status(policy)) for policy in policies] == ["wrong", "ok", "no_effect"]
+    assert engine.dtype == "bfloat16"
