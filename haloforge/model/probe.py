@@ -27,6 +27,7 @@ _TOLERATED_OF_UPDATE = 0.35  # a merge may round away a tenth of the update
 # as its output is added to rounded activations. That is reported, but is no error.
 _MIN_FRACTION, _FULL_FRACTION = 0.25, 0.8
 _FINER_THAN_BF16 = 8  # fp16 has three more bits, and so has TF32, which GPU kernels use for fp32
+_FP32_ROUNDING = 5e-4  # nats; vLLM and the trainer differ by 1e-5 for SmolLM2 on a CPU
 
 Vector = npt.NDArray[np.float64]
 
@@ -118,6 +119,10 @@ class Probe(BaseModel):
             rounding /= _FINER_THAN_BF16
         update, error = _rms(trained - base), _rms(loaded - trained)
         tolerance = max(_TOLERATED * rounding, _TOLERATED_OF_UPDATE * update)
+        if self.in_fp32 and dtype == "float32":
+            # Without TF32 one of the three matches far better, which shows the real rounding error.
+            nearest = min(_rms(loaded - each) for each in (base, start, trained))
+            rounding = min(rounding, max(_VISIBLE * nearest, _FP32_ROUNDING))
         fraction = _fraction(loaded, base, trained, rounding)
         of_last_training = _fraction(loaded, start, trained, rounding)
 

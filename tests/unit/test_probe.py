@@ -47,6 +47,16 @@ def test_an_update_within_rounding_is_reported_as_that():
     assert probe.check(base, "float32").status == "no_effect", "fp32 rounds less"
 
 
+def test_in_fp32_much_smaller_updates_are_told_apart():
+    rng = np.random.default_rng(6)
+    base, _, after, probe = trained(rng, 0, 0.005)
+    assert probe.check(after + noise(rng, 1e-5), "float32").fraction == pytest.approx(1, abs=0.01)
+    assert probe.check(base + noise(rng, 1e-5), "float32").status == "no_effect"
+    for size in np.geomspace(1e-7, 1, 300):
+        *_, after, probe = trained(rng, rng.choice([0, 1]), size)
+        assert not probe.check(after + noise(rng, rng.choice([1e-5, 0.01])), "float32").failed
+
+
 def test_each_kind_of_wrong_policy_is_named():
     rng = np.random.default_rng(2)
     base, start, after, probe = trained(rng, 2.0, 0.5)
