@@ -19,39 +19,52 @@ from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import lru_cache
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeAlias, Union
 
 from haloforge.errors import InputError
-from haloforge.schema import Problem, Verdict
+from haloforge.schema import Limits, Problem, Verdict
 
 if TYPE_CHECKING:
     from haloforge.benchmark.results import Result
     from haloforge.config import Settings
     from haloforge.data.prepare import Prepared
+    from haloforge.verify.settings import VerifySettings
     from haloforge.verify.verifier import Verifier
 
 _making = threading.Lock()
 Given = Problem | Mapping[str, Any]
 """A problem or its fields. `tests` may be pairs (stdin, stdout) or as data sets have them."""
+JudgeSettings: TypeAlias = Union["VerifySettings", Mapping[str, Any]]
+"""Settings of the section `verify`, such as `{"python": "/opt/answers", "run_wall_s": 10}`."""
 
 
-def verify(answer: str, problem: Given | None = None, **fields: Any) -> Verdict:
+def verify(
+    answer: str,
+    problem: Given | None = None,
+    *,
+    settings: JudgeSettings | None = None,
+    **fields: Any,
+) -> Verdict:
     """Judges a program or a model's answer in the sandbox on this machine, without Ray.
 
     `fields` are those of a problem: `tests`, `test_code`, `entry_point`, `language` and so on.
     Without tests the answer only has to compile. Raises ResourceError for a missing compiler.
     """
     known = problem.model_dump(exclude_unset=True) if isinstance(problem, Problem) else problem
-    return score([answer], [{**(known or {}), **fields}])[0]
+    return score([answer], [{**(known or {}), **fields}], settings=settings)[0]
 
 
 def score(
-    answers: Sequence[str], problems: Sequence[Given], address: str | None = None
+    answers: Sequence[str],
+    problems: Sequence[Given],
+    address: str | None = None,
+    settings: JudgeSettings | None = None,
 ) -> list[Verdict]:
     """Judges each answer by its problem, on this machine or on the Ray cluster at `address`."""
     if len(answers) != len(problems):
         raise InputError(f"{len(answers)} answers to {len(problems)} problems: give one to each")
-    checked = [problem_of(problem) for problem in problems]
+    chosen = _verify_settings(settings)
+    checked = [_within(problem_of(problem), chosen) for problem in problems]
     rows = [
         {
             "sample_id": str(index),
@@ -63,20 +76,22 @@ def score(
         for index, (answer, problem) in enumerate(zip(answers, checked, strict=True))
     ]
     if address is not None:
-        return _on_cluster(rows, address)
+        return _on_cluster(rows, address, chosen)
     from haloforge.doctor.machine import cpu_limit
     from haloforge.verify.verifier import require_toolchains
 
-    require_toolchains("auto", checked)
+    if chosen.own() is None:
+        require_toolchains(chosen, checked)
     with _making:  # threads that begin at once would make one each
-        verifier = _verifier()
+        verifier = _verifier(chosen)
     cores = len(os.sched_getaffinity(0))  # with more programs at once none would keep to its time
     with ThreadPoolExecutor(max(1, int(min(cores, cpu_limit() or cores)))) as pool:
         return [Verdict(**verdict) for verdict in pool.map(verifier.verify, rows)]
 
 
-def problem_of(given: Given) -> Problem:
-    """The problem with these fields. Raises InputError naming a wrong field."""
+def problem_of(given: Given, entry_point: str | None = None) -> Problem:
+    """The problem with these fields; `entry_point` is used only if its tests call a function.
+    Raises InputError naming a wrong field."""
     from haloforge.data.adapters.cases import judge_fields
     from haloforge.files.rows import without_nulls
     from haloforge.tasks.problems import parse_problem
@@ -94,26 +109,56 @@ def problem_of(given: Given) -> Problem:
     if isinstance(tests, list | tuple) and all(isinstance(each, list | tuple) for each in tests):
         tests = [{"input": stdin, "output": stdout} for stdin, stdout in tests]
     try:
-        fields |= judge_fields(tests, str(fields.get("prompt", "")))
+        judge = judge_fields(tests, str(fields.get("prompt", "")), entry_point or "")
     except ValueError as error:
         raise InputError(f"field 'tests': {error}") from None
+    fields |= judge | ({"limits": fields["limits"]} if "limits" in fields else {})
+    if entry_point and "test_code" in fields and fields.get("judge") != "program":
+        fields.setdefault("entry_point", entry_point)
     prompt = {} if fields.keys() & {"messages", "prefix"} else {"prompt": ""}
     return parse_problem({**prompt, **fields}, "problem")
 
 
-@lru_cache(maxsize=1)
-def _verifier() -> "Verifier":
+def _verify_settings(given: JudgeSettings | None) -> "VerifySettings":
+    from pydantic import ValidationError
+
+    from haloforge.files.jsonl import first_fault
     from haloforge.verify.settings import VerifySettings
+
+    if isinstance(given, VerifySettings):
+        return given
+    plain = {n: str(v) if isinstance(v, Path) else v for n, v in (given or {}).items()}
+    try:
+        return VerifySettings(**plain)
+    except ValidationError as error:
+        raise InputError(f"settings of the verifier: {first_fault(error)}") from None
+
+
+def _within(problem: Problem, settings: "VerifySettings") -> Problem:
+    """A time limit that the caller sets replaces the default one of a data set's calls."""
+    from haloforge.data.adapters.cases import LIMITS
+
+    is_default = problem.limits == Limits(**LIMITS) and "cases = json" in (problem.test_code or "")
+    if is_default and "run_wall_s" in settings.model_fields_set:
+        return problem.model_copy(update={"limits": Limits()})
+    return problem
+
+
+@lru_cache(maxsize=4)
+def _verifier(settings: "VerifySettings") -> "Verifier":
     from haloforge.verify.verifier import Verifier
 
-    return Verifier(VerifySettings(), {})
+    return Verifier(settings, {})
 
 
-def _on_cluster(rows: list[dict[str, Any]], address: str) -> list[Verdict]:
+def _on_cluster(
+    rows: list[dict[str, Any]], address: str, verify: "VerifySettings"
+) -> list[Verdict]:
     from haloforge.runtime.session import Session
     from haloforge.stages.rescore import judge_all
 
-    with Session(_settings("ray", None, {"address": address})) as session:
+    given = {f"verify__{n}": value for n, value in verify.model_dump(exclude_unset=True).items()}
+    with Session(_settings("ray", None, {"address": address, **given})) as session:
         verdicts = judge_all(session, "score", {}, rows)
     return [verdicts[row["sample_id"]] for row in rows]
 

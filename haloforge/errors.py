@@ -36,6 +36,11 @@ class ProblemFaultError(InfraError):
     """A problem's own tests or checker are at fault. Its message begins with AT_FAULT."""
 
 
+def unrunnable(reason: str) -> str:
+    """The message for tests that need what no judge offers."""
+    return f"{AT_FAULT}tests cannot be run: {reason}"
+
+
 def first_line(error: BaseException) -> str:
     """The first line of an error's message, or its class name."""
     return (str(error).strip().splitlines() or [type(error).__name__])[0]

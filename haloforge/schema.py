@@ -70,11 +70,12 @@ class Problem(Row):
 
     `tests` are for judge `stdio`; the model may be told of the first `num_public_tests` of them
     (`tasks/repair.py`). Output is compared by `comparison`, with `float_tolerance` for
-    `float` (`verify/judges/comparison.py`), or by `checker`, Python that defines `check(stdin,
-    stdout, expected) -> bool`. `test_code` depends on the judge. `function`: asserts, `test_*`
-    functions or `check(candidate)`, which is given `entry_point`, a function or a method of a new
-    object (`Solution().twoSum`). `pytest`: a file that imports the answer as `solution`, `main` or
-    `entry_point`. `program`: code appended to the answer (`verify/judges/program.py`).
+    `float` and with `ignore_case` (`verify/judges/comparison.py`), or by `checker`, Python that
+    defines `check(stdin, stdout, expected) -> bool`. `test_code` depends on the judge. `function`:
+    asserts, `test_*` functions or `check(candidate)`, which is given `entry_point`, a function or a
+    method of a new object (`Solution().twoSum`). `pytest`: a file that imports the answer as
+    `solution`, `main` or `entry_point`. `program`: code appended to the answer
+    (`verify/judges/program.py`).
     """
 
     problem_id: str
@@ -104,6 +105,7 @@ class Problem(Row):
     difficulty: str | None = None
     tags: list[str] = []
     date: str | None = None
+    ignore_case: bool = False
 
     @model_validator(mode="before")
     @classmethod
@@ -132,6 +134,7 @@ class Problem(Row):
         for name, value, judges in (
             ("comparison", self.comparison != "whitespace", ("stdio",)),
             ("checker", self.checker, ("stdio",)),
+            ("ignore_case", self.ignore_case, ("stdio",)),
             ("test_code", self.test_code, TEST_CODE_JUDGES),
             ("entry_point", self.entry_point, CODE_JUDGES),
         ):
@@ -139,7 +142,7 @@ class Problem(Row):
                 raise ValueError(f"'{name}' is for judge {' or '.join(judges)}, not {self.judge}")
         if self.float_tolerance is not None and self.comparison != "float":
             raise ValueError("'float_tolerance' needs 'comparison' to be 'float'")
-        if self.checker is not None and self.comparison != "whitespace":
+        if self.checker is not None and (self.comparison != "whitespace" or self.ignore_case):
             raise ValueError("give 'checker' or 'comparison', one of them")
         if self.checker is not None and "check" not in _functions("checker", self.checker):
             raise ValueError("'checker' must define check(stdin, stdout, expected)")

@@ -93,7 +93,7 @@ def stored(row, cycle):
     """Its rows of SAMPLE_SCHEMA and VERDICT_SCHEMA."""
     code = row.code
     if code is None:
-        code = f"int main() {{ return {row.number} + {cycle}00; }}"
+        code = f"int main() {{ putchar(getchar() + {row.number} + {cycle}00); }}"
     text = f"```cpp\n{code}\n```\n" if code else "I do not know."
     outcome = row.outcome or OUTCOMES.get(row.reward, Outcome.COMPILED)
     whole = judged(0, row.number, outcome, text, row.finish)

@@ -140,6 +140,8 @@ def _headline(result: Result) -> str:
     """pass@1, or else the compile rate; and what repairs make of it."""
     names = (name for name in ("pass@1", "compile_rate") if name in result.measures)
     first = next((f"{name} {result.measures[name]}" for name in names), "nothing measured")
+    if "pass@1" not in result.measures and "trivial_rate" in result.measures:
+        first += f", trivial_rate {result.measures['trivial_rate']}"
     return f"{first} at first, repaired {result.repairs.repaired}" if result.repairs else first
 
 

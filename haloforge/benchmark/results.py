@@ -31,7 +31,7 @@ class ProblemCounts(Row):
     the problem has tests; `runs`: verdicts say whether programs ran. `base_passed` passed the tests
     of the set that this one extends. `month` is that of publication. With later attempts `repaired`
     counts the samples that were right in any, `tokens` those generated for the samples, and
-    `repair_tokens` those for the attempts after them.
+    `repair_tokens` those for the attempts after them. `trivial` is None in older results.
     """
 
     group: str
@@ -52,6 +52,7 @@ class ProblemCounts(Row):
     repaired: NonNegativeInt | None = None
     tokens: NonNegativeInt = 0
     repair_tokens: NonNegativeInt = 0
+    trivial: NonNegativeInt | None = None
 
     @model_validator(mode="after")
     def _within(self) -> "ProblemCounts":
@@ -120,10 +121,11 @@ class Repaired(Row):
 class Result(Row):
     """One model on one set of problems.
 
-    `measures` has estimates over problems: compile_rate and run_rate (the share of samples that
-    compile, and that run without a crash), compile@k, and with tests pass@k, raw_pass@k and, where
-    a suite extends another, base_pass@k. `breakdowns` has them by difficulty, tag, language and
-    month. `shares` are the fractions of judged samples without code, cut off, timed out, or
+    `measures` has estimates over problems: compile_rate, trivial_rate and run_rate (the fraction of
+    samples that compile, that are trivial, and that run without a crash), compile@k, and with tests
+    pass@k, raw_pass@k and, if a suite extends another, base_pass@k. `breakdowns` has them by
+    difficulty, tag, language and month.
+    `shares` are the fractions of judged samples without code, cut off, timed out, or
     trivial. `infra_errors` counts samples that could not be judged, which makes the result
     incomplete. `at_fault` has the ids of problems with faulty tests, which are left out. All but
     `repairs` is measured on first answers. `policy_check` says how well the engines reproduced the
@@ -188,6 +190,9 @@ def problem_values(
     }
     values = {
         "compile_rate": {name: c.compiled / c.n for name, c in problems.items() if c.n},
+        "trivial_rate": {
+            name: c.trivial / c.n for name, c in problems.items() if c.n and c.trivial is not None
+        },
         "run_rate": {name: c.ran / c.n for name, c in problems.items() if c.n and c.runs},
     }
     for measures in (("compile", "pass"), ("base_pass", "raw_pass")):

@@ -28,9 +28,10 @@ from haloforge.tasks.problems import prompts_digest
 from haloforge.verify.extract import answer_of
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.toolchains import select
-from haloforge.verify.trivial import is_trivial
+from haloforge.verify.trivial import does_nothing, is_trivial
 
 SHARES = ("no_code", "cut_off", "timed_out", "trivial")
+_COMPILED = (Outcome.COMPILED, Outcome.COMPILED_WITH_WARNINGS)
 _LIMITS = {
     *("compile_wall_s", "compile_memory_mb", "run_wall_s", "run_cpu_s", "run_memory_mb"),
     *("processes", "output_kb", "file_mb", "files"),
@@ -117,7 +118,7 @@ def score(
         measures=estimates(counts, *options),
         breakdowns=breakdowns(counts, *options),
         repairs=repaired(counts, chosen.attempts, *options[1:]),
-        shares=_shares(problems, counted, settings),
+        shares=_shares(counted, counts),
         outcomes=_counted(verdicts, "outcome"),
         infra_errors=lost,
         complete=not lost,
@@ -143,8 +144,13 @@ def count_samples(
     suite = official_suite(settings)
     extends = bool(suite and suite.protocol and suite.protocol.base_tests)
     counts: defaultdict[str, Counter[str]] = defaultdict(Counter)
+    places = {problem.problem_id: place for place, problem in enumerate(problems)}
+    reader = AnswerReader(problems, settings.verify)
     for row in judged:
         verdict, count = row.verdict, counts[row.verdict["problem_id"]]
+        if verdict["outcome"] not in (Outcome.PASSED, Outcome.INFRA_ERROR):
+            place = places[verdict["problem_id"]]
+            count["trivial"] += reader.read(row.sample, verdict["outcome"], place).trivial
         if verdict["raw_outcome"] not in (None, Outcome.INFRA_ERROR):
             count["raw_n"] += 1
             count["raw_passed"] += verdict["raw_outcome"] == Outcome.PASSED
@@ -162,7 +168,7 @@ def count_samples(
         count["repaired"] += row.verdict["outcome"] == Outcome.PASSED
         count["repair_tokens"] += row.sample["num_tokens"]
     numbers = ["n", "compiled", "ran", "passed", "raw_n", "raw_passed", "infra"]
-    numbers += ["tokens", "repair_tokens"]
+    numbers += ["tokens", "repair_tokens", "trivial"]
     if later is not None:
         for count in counts.values():
             count["repaired"] += count["passed"]
@@ -183,21 +189,14 @@ def count_samples(
     }
 
 
-def _shares(
-    problems: Sequence[Problem], judged: Sequence[Judged], settings: Settings
-) -> dict[str, float]:
+def _shares(judged: Sequence[Judged], counts: Mapping[str, ProblemCounts]) -> dict[str, float]:
     """The fractions of the judged samples, by name in SHARES."""
-    places = {problem.problem_id: place for place, problem in enumerate(problems)}
-    reader = AnswerReader(problems, settings.verify)
     scored = [row for row in judged if row.verdict["outcome"] != Outcome.INFRA_ERROR]
-    shares: Counter[str] = Counter()
+    shares = Counter(trivial=sum(each.trivial or 0 for each in counts.values()))
     for row in scored:
-        outcome, place = row.verdict["outcome"], places[row.verdict["problem_id"]]
-        shares["no_code"] += outcome == Outcome.NO_CODE
+        shares["no_code"] += row.verdict["outcome"] == Outcome.NO_CODE
         shares["cut_off"] += row.sample["finish_reason"] == "length"
-        shares["timed_out"] += outcome == Outcome.TIMEOUT
-        if outcome != Outcome.PASSED:
-            shares["trivial"] += reader.read(row.sample, outcome, place).trivial
+        shares["timed_out"] += row.verdict["outcome"] == Outcome.TIMEOUT
     return {name: shares[name] / len(scored) for name in SHARES}
 
 
@@ -238,6 +237,8 @@ class AnswerReader:
         may_be_trivial = outcome != Outcome.PASSED and problem.judge not in TEST_CODE_JUDGES
         if language is None or self._own or not may_be_trivial:
             return Answer(form, False)
+        if problem.judge == "compile":
+            return Answer(form, outcome in _COMPILED and does_nothing(answer.code, language))
         return Answer(form, is_trivial(answer.code, language, self._reads_input[place]))
 
 

@@ -197,7 +197,11 @@ def _summary(done: "Prepared") -> str:
     help="Share of a benchmark prompt's 8-grams that makes a row contaminated.",
 )
 @click.option("--no-contamination", is_flag=True, help="Compare with no benchmark.")
-@click.option("--no-references", is_flag=True, help="Judge no reference by its tests.")
+@click.option("--no-references", is_flag=True, help="Run no reference and no wrong program.")
+@click.option("--strength", is_flag=True, help="Also judge small mutations of each reference.")
+@click.option(
+    "--weak", type=FILE, help="Write the ids of problems with weak tests, for raft.exclude."
+)
 @click.option("--listed", type=click.IntRange(0), help="Rows of each kind named in the report.")
 @json_option
 @shared_options
@@ -214,14 +218,15 @@ def validate_command(
     assignments: tuple[str, ...],
     address: str | None,
     fresh: bool,
+    weak: Path | None = None,
     **limits: Any,
 ) -> None:
     """Checks rows that train, or problems. Exits with 1 where rows are wrong.
 
-    Near duplicates and references that could not be judged are warnings, not errors. Only files
-    that this command wrote from the same FILES are replaced.
+    Near duplicates, weak tests and references that could not be judged are warnings, not errors.
+    Only files that this command wrote from the same FILES are replaced.
     """
-    from haloforge.data.validate.fix import outputs_of
+    from haloforge.data.validate.fix import ids_output, outputs_of, write_ids
     from haloforge.data.validate.report import print_findings, write_report
     from haloforge.data.validate.validate import Rules, files_of, validate
     from haloforge.errors import HaloforgeError
@@ -230,14 +235,19 @@ def validate_command(
     settings = settings_of(config, assignments, address, model=model)
     if against and no_contamination:
         raise click.UsageError("--against needs the comparison that --no-contamination leaves out")
+    if limits["strength"] and no_references:
+        raise click.UsageError("--strength needs the references that --no-references leaves out")
     set_limits = {name: value for name, value in limits.items() if value is not None}
     rules = Rules(contamination=not no_contamination, references=not no_references, **set_limits)
     inputs = files_of(files)
     fixed, report_output = outputs_of(inputs, against, fix, report, fresh)
+    weak_output = ids_output(weak, [*inputs, *against, fix, report], fresh) if weak else None
     with Session(settings) as session:
         findings = validate(session, inputs, rules, settings.model, against, fixed)
     show(as_json, lambda: findings, lambda: print_findings(findings))
     if report_output is not None:
         write_report(report_output, findings)
+    if weak_output is not None:
+        write_ids(weak_output, findings["weak"]["problem_ids"])
     if findings["wrong"]:
         raise HaloforgeError(f"{findings['wrong']} of {findings['rows']} rows are wrong")

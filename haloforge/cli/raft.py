@@ -64,6 +64,7 @@ def train(fresh: bool, dry_run: bool, as_json: bool, **options: Any) -> None:
     if dry_run:
         from haloforge.cli.render.rows import print_row
         from haloforge.tasks.problems import choose_problems, untested_warning
+        from haloforge.tasks.visible import visible_warning
 
         there = choose_problems(chosen, settings.language).problems
         untested = sum(not settings.verify.tests(problem) for problem in there)
@@ -71,7 +72,8 @@ def train(fresh: bool, dry_run: bool, as_json: bool, **options: Any) -> None:
 
         def text() -> str:
             print_row(standard_output(), "the first problem, as the model is asked", first)
-            return "\n".join(filter(None, [plan_text(plan), untested_warning(untested, problems)]))
+            warnings = [untested_warning(untested, problems), visible_warning(there)]
+            return "\n".join(filter(None, [plan_text(plan), *warnings]))
 
         show(as_json, lambda: {**plan, "untested": untested, "first": first}, text)
         return

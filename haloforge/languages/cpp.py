@@ -21,6 +21,15 @@ _23 = re.compile(
     r"#\s*include\s*<(?:expected|print|generator|mdspan|flat_map|flat_set|stacktrace|spanstream)>"
     r"|\bstd::(?:expected|print|println|unreachable|to_underlying|byteswap)\b"
 )
+# GCC uses a precompiled header only if it is included first.
+_BEFORE = """\
+#include <bits/stdc++.h>
+#include <assert.h>
+struct HaloforgeEnd { ~HaloforgeEnd() { std::puts("%s"); } };
+[[noreturn]] inline void haloforge_exit(int status) { { HaloforgeEnd end; } std::exit(status); }
+"""
+_ASSERTIONS = "#undef NDEBUG\n#undef assert\n#include <assert.h>\n"
+"""Turns assertions on again, in case the answer has turned them off."""
 
 
 def standard(code: str, tag: str) -> str:
@@ -32,9 +41,14 @@ def standard(code: str, tag: str) -> str:
 
 
 def _with_tests(code: str, tests: str, number: str) -> str:
-    # GCC uses a precompiled header only where it is included first.
-    library = "#include <bits/stdc++.h>\n#include <assert.h>\n"
-    return library + CPP.in_main(code, tests, f'std::cout << "{number}" << std::endl;')
+    """A local object of the tests' `main` prints the number on any return, but not on `exit`."""
+    code, tests = CPP.apart(code, tests)
+    if tests.lstrip().startswith("}"):  # the answer ends before the headers are included again
+        code, tests = f"{code}\n}}", tests.lstrip()[1:]
+    tests = CPP.replaced(tests, r"(?<![\w.>:])(?:std)?(?:::)?exit(?=\s*\()", "haloforge_exit")
+    start = CPP.main_of(tests).end()
+    tests = f"{tests[:start]} HaloforgeEnd haloforge_end; {tests[start:]}"
+    return f"{_BEFORE % number}{code}\n{_ASSERTIONS}{tests}\n"
 
 
 CPP = replace(
@@ -46,10 +60,12 @@ CPP = replace(
     source="main.cpp",
     compilers=compilers("g++", "clang++", STANDARD, "main.cpp", f" -I{HEADERS}", " MOLD"),
     prints_42="#include <iostream>\nint main() { std::cout << 42 << std::endl; }\n",
-    main=re.compile(r"^[ \t]*(?:[\w:]+[ \t]+)*main\s*\([^{;]*\{", re.M),
+    main=re.compile(
+        r"^[ \t]*(?:[\w:]+[ \t]+)*main\s*\([^{;]*\{|(?<=[;}])[ \t]*int[ \t]+main\s*\([^{;]*\{", re.M
+    ),
     with_tests=_with_tests,
     test_form="ends with `int main()` and `assert`s in it, where the solution includes <cassert> "
     "and <iostream>",
-    empty="#include <cassert>\n#include <iostream>\n",
+    empty="#include <cassert>\n#include <iostream>\nint nothing;\n",
     multipl_e=("cpp",),
 )

@@ -3,14 +3,20 @@
 import re
 from functools import partial
 
+from haloforge.errors import ProblemFaultError, unrunnable
 from haloforge.languages.language import LITERALS, QUOTES, Compiler, Language, built, hides, lexer
 
 _ENVIRONMENT = "GOCACHE=$PWD/cache GO111MODULE=off GOFLAGS= GOTOOLCHAIN=local"
 _MAIN = """
 func main() {
     all := func(_, _ string) (bool, error) { return true, nil }
-    end := func(*testing.T) { fmt.Println("%s") }
-    testing.Main(all, []testing.InternalTest{%s, {"end", end}}, nil, nil)
+    end := func(*testing.T) { fmt.Println("%(number)s") }
+    testing.Main(all, []testing.InternalTest{%(tests)s, {"end", end}}, nil, nil)
+}
+
+func haloforgeExit(exit func(int)) func(int) {
+    fmt.Println("%(number)s")
+    return exit
 }
 """
 _PACKAGES = """
@@ -23,12 +29,19 @@ def _with_tests(code: str, tests: str, number: str, official: bool = False) -> s
     """Turn a file for `go test` into a program, since only the compiler is available. An `official`
     one has the answer's own imports, else those that it needs."""
     code, tests = GO.apart(code, tests)
-    names = re.findall(r"^func (Test\w*)\(", tests, re.M)
-    listed = ", ".join(f'{{"{name}", {name}}}' for name in names)
-    code = re.sub(r"^package \w+[^\n]*", "", code, count=1, flags=re.M)
+    if other := re.search(r"^func (TestMain|Example\w*|Fuzz\w*)\((?!t \*)", GO.masked(tests), re.M):
+        raise ProblemFaultError(unrunnable(f"{other[1]} needs `go test`"))
+    listed = [f'{{"{n}", {n}}}' for n in re.findall(r"^func (Test\w*)\(", GO.masked(tests), re.M)]
+    if not listed:
+        GO.main_of(tests)
+    tests = GO.replaced(tests, r"\bos\.Exit(?=\()", "haloforgeExit(os.Exit)")
+    if (renamed := GO.replaced(tests, r"\bfunc\s+main\b", "func haloforgeMain")) != tests:
+        listed.append('{"main", func(*testing.T) { haloforgeMain() }}')
+    program = re.sub(r"(?m)^package \w+[^\n]*", "", f"{code}\n{renamed}")
     own = r"^import\s+(?:\([^)]*\)|[^\n]*)"
-    imported = "\n".join(re.findall(own, code, re.M))
-    program = f"{re.sub(own, '', code, flags=re.M)}\n{tests}\n{_MAIN % (number, listed)}"
+    imported = "\n".join(re.findall(own, program, re.M))
+    ending = _MAIN % {"number": number, "tests": ", ".join(listed)}
+    program = f"{re.sub(own, '', program, flags=re.M)}\n{ending}"
     own_packages = re.findall(r'"([\w/.]+)"', imported)
     if official:
         used = [*dict.fromkeys([*own_packages, "fmt", "testing"])]
@@ -75,6 +88,6 @@ GO = Language(
     officially=partial(_with_tests, official=True),
     test_form="holds functions `func TestX(t *testing.T)`, where the solution begins with "
     '`package main` and imports "fmt" and "testing"',
-    empty='package main\n\nimport (\n\t"fmt"\n\t"testing"\n)\n',
+    empty='package main\n\nimport (\n\t"fmt"\n\t"testing"\n)\n\nvar nothing int\n',
     multipl_e=("go", "go_test.go"),
 )

@@ -23,6 +23,30 @@ entry=$(cd classes && grep -rla '(\\[Ljava/lang/String;)V' . | xargs grep -la ma
 entry=$(echo "${{entry:-./Main.class}}" | sed 's/^..//; s/.class$//; s|/|.|g')
 jar {_TOOL} --create --file program --main-class "$entry" -C classes .
 """
+_CLASS = re.compile(
+    r"(?:@\w+(?:\([^()]{0,200}\))?\s+){0,5}(?P<public>\bpublic\s+)?"
+    r"(?:\b(?:abstract|final|sealed|strictfp)\s+){0,3}"
+    r"(?<![.\w])(?:class|enum|interface|record)\s+(?P<name>\w+)[^{};]{0,400}\{"
+)
+_HEAD = re.compile(
+    r"(?:^|(?<=;))[ \t]*(?P<kind>package|import)\s+(?:static\s+)?(?P<path>[\w.*]+)\s*;", re.M
+)
+_METHOD = re.compile(r"(?<![\w.])(\w+)\s*\(")
+_ENDING = """
+public static void main(String[] arguments) throws Throwable {
+    haloforgeMain(arguments);
+    HaloforgeEnd.print();
+}
+"""
+_END = """
+class HaloforgeEnd {
+    static void print() {
+        new java.io.PrintStream(new java.io.FileOutputStream(java.io.FileDescriptor.out), true)
+            .println("%s");
+    }
+    static void exit(int status) { print(); System.exit(status); }
+}
+"""
 _TUPLES = ("Unit", "Pair", "Triplet", "Quartet", "Quintet")
 _TUPLE_CLASS = """
 @SuppressWarnings({{"serial", "unchecked"}})
@@ -35,20 +59,69 @@ class {name}<{types}> extends ArrayList<Object> {{
 
 
 def _with_tests(code: str, tests: str, number: str) -> str:
-    """Includes tuple classes in place of the package `org.javatuples`, which is not installed."""
+    """The tests are classes of their own, or the last members of the answer's class. Includes tuple
+    classes in place of the package `org.javatuples`, which is not installed."""
+    main = JAVA.main_of(tests)
+    classes = JAVA.blocks(tests, _CLASS)
+    rest = JAVA.replaced(tests[main.start() :], r"\bvoid\s+main\b", "void haloforgeMain")
+    tests = f"{tests[: main.start()]}{_ENDING}{rest}"
+    tests = JAVA.replaced(tests, r"(?<![\w.])System\.exit(?=\s*\()", "HaloforgeEnd.exit")
     code = JAVA.without_main(code)
-    if not re.search(r"\bclass\s+\w", JAVA.masked(code)):
-        imports = re.findall(r"^import [^\n]*\n", code, re.M)
-        code = re.sub(r"^import .*\n", "", code, flags=re.M)
-        code = "".join([*imports, "class Problem {\n", code])
-    elif JAVA.open_braces(code) <= 0:
-        code = code.rpartition("}")[0]  # of the class, which the tests close
-    tests = tests.rstrip()[:-1]  # without the brace that closes the class
-    program = JAVA.in_main(code, tests, f'System.out.println("{number}");') + "}\n"
+    if any(match.start() < main.end() < end for match, end in classes):
+        program = f"{_beside(code, tests, {match['name'] for match, _ in classes})}\n{tests}"
+    else:
+        program = "\n".join(JAVA.apart(_left_open(code, tests), tests))
     program, replaced = re.subn(r"^import org\.javatuples\.\*;\n", "", program, flags=re.M)
     usual = "import java.util.*;\nimport java.util.stream.*;\n"
     needs = replaced or re.search(rf"\b(?:{'|'.join(_TUPLES)})\b", tests)
-    return usual + program + "".join(map(_tuple, _TUPLES, range(1, 6)) if needs else ())
+    needs = needs and not any(m["name"] in _TUPLES for m, _ in JAVA.blocks(program, _CLASS))
+    tuples = "".join(map(_tuple, _TUPLES, range(1, 6)) if needs else ())
+    return _one_file(f"{usual}{program}\n{_END % number}{tuples}")
+
+
+def _beside(code: str, tests: str, taken: set[str]) -> str:
+    """The answer as whole classes, without any that has the name of a class of the tests."""
+    classes = JAVA.blocks(code, _CLASS)
+    if not classes:
+        methods = "|".join(re.findall(r"(\w+)\s*\([^;{}()]*\)[^;{}()]*\{", JAVA.masked(code)))
+        called = re.search(rf"\b([A-Z]\w*)(?:\(\))?\.(?:{methods})\(", tests)
+        return f"class {called[1] if called else 'Solution'} {{\n{code}\n}}"
+    for match, end in reversed(classes):
+        if match["name"] in taken:
+            code = code[: match.start()] + code[end:]
+    return code + "}" * JAVA.open_braces(code)
+
+
+def _left_open(code: str, tests: str) -> str:
+    """The answer with the class that the tests continue last, and without its closing brace."""
+    classes = [code[match.start() : end] for match, end in JAVA.blocks(code, _CLASS)]
+    if not classes:
+        return f"class Problem {{\n{code}"
+    if JAVA.open_braces(code) > 0:
+        return code
+    called = set(_METHOD.findall(JAVA.masked(tests)))
+    own = max(classes, key=lambda text: len(called & set(_METHOD.findall(JAVA.masked(text)))))
+    return f"{code.replace(own, '', 1)}\n{own[:-1]}"
+
+
+def _one_file(code: str) -> str:
+    """`code` with its imports first, without packages, and with no public class at the top."""
+    bare = JAVA.masked(code)
+    names = {match["name"] for match, _ in JAVA.blocks(code, _CLASS)}
+    heads = [*_HEAD.finditer(bare)]
+    packages = {head["path"] for head in heads if head["kind"] == "package"}
+    imports = [
+        f"{head[0].strip()}\n"
+        for head in heads
+        if head["kind"] == "import"
+        and head["path"].rpartition(".")[0] not in packages
+        and not (head["path"].rpartition(".")[2] in names and not head["path"].startswith("java"))
+    ]
+    spans = [head.span() for head in heads]
+    spans += [m.span("public") for m, _ in JAVA.blocks(code, _CLASS) if m["public"]]
+    for begin, end in sorted(spans, reverse=True):
+        code = code[:begin] + code[end:]
+    return "".join(dict.fromkeys(imports)) + code
 
 
 def _tuple(name: str, size: int) -> str:
@@ -100,7 +173,11 @@ JAVA = Language(
     tokens=lexer(rf"{TRIPLE}|{LITERALS}"),
     defines=re.compile(r"\b(?:class|interface|enum|record)\s+(\w+)|\b(\w+)\s*\([^;{}()]*\)\s*\{"),
     heads=re.compile(r"^(?:package|import)\s[^;\n]*;[^\n]*\n?", re.M),
-    main=re.compile(r"^[ \t]*(?:(?:public|static|final)\s+)*void\s+main\s*\([^{;]*\{", re.M),
+    main=re.compile(
+        r"(?:^|(?<=[;{}]))[ \t]*(?:(?:public|static|final)\s+)*void\s+main\s*\([^{;]*\{", re.M
+    ),
     with_tests=_with_tests,
+    one_file=_one_file,
+    empty="class Solution {}\n",
     multipl_e=("java",),
 )

@@ -1,7 +1,9 @@
 """JavaScript, as Node runs it."""
 
 import re
+from functools import partial
 
+from haloforge.languages.javascript_tests import with_tests
 from haloforge.languages.language import LITERALS, QUOTES, Compiler, Language, hides, lexer
 
 _TEMPLATE = r"`(?:\\.|\$\{(?:[^`{}]|`[^`]*`|\{[^{}]*\})*+\}|[^`\\])*+`"
@@ -10,13 +12,7 @@ _REGEX = (
     # Bounded: a malicious text would take seconds.
     r"/(?![*/])(?:\\.|\[(?:\\.|[^\]\\\n]){0,200}+\]|[^/\\\[\n]){1,400}+/"
 )
-
-
-def _with_tests(code: str, tests: str, number: str) -> str:
-    """The tests stand in a block, so that they may define the same names as the answer."""
-    code = re.sub(r"^export\s+(?:default\s+)?", "", code, flags=re.M)
-    return f'{code}\n{{\n{tests}\n}}\nconsole.log("{number}");\n'
-
+_TOKENS = lexer(rf"{_TEMPLATE}|{LITERALS}|{_REGEX}")
 
 JAVASCRIPT = Language(
     name="JavaScript",
@@ -34,6 +30,7 @@ JAVASCRIPT = Language(
             run=("node", "--stack-size=400000", "--max-old-space-size=MEMORY_MB", "main.js"),
             warning=b"Warning: ",
             reserve_mb=128,
+            executable="node",
         ),
     ),
     prints_42="console.log(42)\n",
@@ -51,13 +48,13 @@ JAVASCRIPT = Language(
     reads=re.compile(r"\b(?:stdin|read\w*|prompt|argv)\b"),
     line_ends=True,
     hidden=hides(r"`(?:\\.|[^`\\])*+`?", QUOTES),
-    tokens=lexer(rf"{_TEMPLATE}|{LITERALS}|{_REGEX}"),
+    tokens=_TOKENS,
     defines=re.compile(
         r"^(?:export\s+)?(?:default\s+)?(?:async\s+)?(?:function\s*\*?|class|const|let|var)\s+(\w+)"
         r"|^(\w+)\s*=(?!=)",
         re.M,
     ),
-    with_tests=_with_tests,
+    with_tests=partial(with_tests, tokens=_TOKENS),
     test_form="holds statements with `assert`, where the solution has `const assert = "
     "require('node:assert')`",
     empty="const assert = require('node:assert');\n",

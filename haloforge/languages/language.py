@@ -8,6 +8,8 @@ import re
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from haloforge.errors import ProblemFaultError, unrunnable
+
 LITERALS = r""""(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'"""
 TRIPLE = r'"""(?:\\.|[^\\])*?"""'
 COMMENTS = r"//(?:\\\n|[^\n])*|/\*(?:.*?\*/|.*)"
@@ -35,6 +37,7 @@ def lexer(literals: str, comments: str = COMMENTS, directives: str = "(?!)") -> 
     return re.compile(kinds, re.S)
 
 
+_BRACE = re.compile(r"[{}]")
 _HIDDEN = hides()
 _TOKENS = lexer(LITERALS)
 
@@ -72,6 +75,8 @@ class Compiler:
     executable: str = ""
     """The command that /proc/self/exe links to. Sandboxes have no other /proc, and some tools find
     their files by it."""
+    harness: tuple[str, str] = ("", "")
+    """An option of `compile` and one of `run`, for tests that need the language's test harness."""
 
 
 @dataclass(frozen=True, kw_only=True, eq=False)
@@ -125,7 +130,8 @@ class Language:
     with_tests: Callable[[str, str, str], str] | None = None
     """For judge `program`: joins an answer and its tests into a program that prints the given
     number once the tests have passed. The answer may be a completion, whose last function the tests
-    close, or a whole program, whose `main` is replaced by that of the tests."""
+    close, or a whole program, whose `main` is replaced by that of the tests. Raises
+    ProblemFaultError for tests that cannot be run."""
     officially: Callable[[str, str, str], str] | None = None
     """The same as MultiPL-E's own harness has it, where that differs."""
     test_form: str = ""
@@ -134,6 +140,10 @@ class Language:
     """An empty solution, with only the imports that such tests need."""
     multipl_e: tuple[str, ...] = ()
     """Its names in MultiPL-E's data; the first one is in file names."""
+    for_harness: re.Pattern[str] | None = None
+    """Matches in tests that are run by the compiler's own test harness."""
+    one_file: Callable[[str], str] | None = None
+    """Makes a source valid that was joined from several files."""
 
     def masked(self, code: str) -> str:
         """`code` with strings and comments blanked out; all positions stay the same."""
@@ -144,17 +154,34 @@ class Language:
         bare = self.masked(code)
         return bare.count("{") - bare.count("}")
 
-    def without_main(self, code: str) -> str:
-        """`code` without its `main`."""
-        bare = self.masked(code)
-        for match in reversed(list(self.main.finditer(bare)) if self.main else []):
+    def blocks(self, code: str, head: re.Pattern[str]) -> list[tuple[re.Match[str], int]]:
+        """Each outermost match of `head`, which ends in an opening brace, and where its block
+        ends."""
+        bare, end, found = self.masked(code), 0, []
+        while match := head.search(bare, end):
             end, depth = len(bare), 0
-            for brace in re.compile(r"[{}]").finditer(bare, match.end() - 1):
+            for brace in _BRACE.finditer(bare, match.end() - 1):
                 depth += 1 if brace[0] == "{" else -1
                 if depth == 0:
                     end = brace.end()
                     break
+            found.append((match, end))
+        return found
+
+    def without(self, code: str, head: re.Pattern[str]) -> str:
+        """`code` without the blocks that begin with `head`."""
+        for match, end in reversed(self.blocks(code, head)):
             code = code[: match.start()] + code[end:]
+        return code
+
+    def without_main(self, code: str) -> str:
+        """`code` without its `main`."""
+        return self.without(code, self.main) if self.main else code
+
+    def replaced(self, code: str, pattern: str, text: str) -> str:
+        """`code` with `text` in place of each match of `pattern` outside strings and comments."""
+        for match in reversed([*re.finditer(pattern, self.masked(code))]):
+            code = code[: match.start()] + text + code[match.end() :]
         return code
 
     def apart(self, code: str, tests: str) -> tuple[str, str]:
@@ -165,8 +192,12 @@ class Language:
             tests = tests.lstrip()[1:]
         return code, tests
 
-    def in_main(self, code: str, tests: str, statement: str) -> str:
-        """Join the answer and its tests, with `statement` at the end of the tests' `main`."""
-        code, tests = self.apart(code, tests)
-        head, brace, rest = tests.rstrip().rpartition("}")
-        return f"{code}\n{head}\n{statement}\n{brace}{rest}\n"
+    def main_of(self, tests: str) -> re.Match[str]:
+        """The head of the tests' `main`. Raises ProblemFaultError if they have none."""
+        if self.main is None or (match := self.main.search(self.masked(tests))) is None:
+            raise ProblemFaultError(
+                unrunnable(
+                    f"they have no `main`, and no test framework of {self.name} is supported"
+                )
+            )
+        return match

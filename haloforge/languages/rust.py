@@ -2,15 +2,59 @@
 
 import re
 
+from haloforge.errors import ProblemFaultError, unrunnable
 from haloforge.languages.language import Compiler, Language, built, lexer
 
 _RAW = r'\b[bc]?r(?P<mark>#*)".*?"(?P=mark)'
 _CHARACTER = r"'(?:\\[^'\n]*.|[^'\\\n])'"  # without a closing quote it is a lifetime
 _NESTED_COMMENTS = r"//[^\n]*|/\*(?:/\*.*?\*/|(?!\*/).)*(?:\*/|$)"
+_TEST = re.compile(r"#\s*\[\s*(?:\w+::)?test\b")
+_OWN_TESTS = re.compile(r"#\[(?:cfg\(test\)|test)\][^{};]{0,400}\{")
+_EXIT = """
+#[allow(dead_code)]
+fn haloforge_end() {
+    std::io::Write::write_all(&mut std::io::stdout(), b"%s\\n").unwrap();
+}
+#[allow(dead_code)]
+fn haloforge_exit(status: i32) -> ! { haloforge_end(); std::process::exit(status) }
+"""
+_MAIN = """
+fn %s() -> impl std::process::Termination {
+    let result = haloforge_main();
+    haloforge_end();
+    result
+}
+"""
+_LAST_TEST = "zzzzzzzz_last"  # the harness runs tests in the order of their names
+
+
+def _with_tests(code: str, tests: str, number: str) -> str:
+    """Tests with `#[test]` are compiled as by `cargo test`; their `main` is then one more test."""
+    code, tests = RUST.apart(code, tests)
+    bare = RUST.masked(tests)
+    found = len(_TEST.findall(bare))
+    if found and found <= bare.count("#[ignore"):
+        raise ProblemFaultError(unrunnable("each of them has #[ignore]"))
+    if not found:
+        RUST.main_of(tests)
+    for line in set(re.findall(r"^use [^;\n]+;$", code, re.M)):  # a second one is an error
+        tests = re.sub(rf"(?m)^{re.escape(line)}$", "", tests)
+    tests = RUST.replaced(tests, r"\bdebug_assert", "assert")  # -O would leave it out
+    tests = RUST.replaced(
+        tests, r"(?:::)?\b(?:std::)?process::exit(?=\s*\()", "crate::haloforge_exit"
+    )
+    renamed = RUST.replaced(tests, r"\bfn\s+main\b", "fn haloforge_main")
+    if renamed == tests:
+        renamed += "\nfn haloforge_main() {}"
+    main = f"#[test]{_MAIN % _LAST_TEST}" if found else _MAIN % "main"
+    code = RUST.without(code, _OWN_TESTS) if found else code
+    return f"{code}\n{renamed}\n{_EXIT % number}{main}"
 
 
 OPTIMISED = "--edition 2021 -O -C codegen-units=1 "
 """Without these the edition is 2015, and an integer overflow panics."""
+_LINKER = "-C link-arg=-fuse-ld=bfd"
+"""The linker that rustup ships finds its files by /proc/self/exe, which in a sandbox is rustc."""
 RUST: Language = Language(
     name="Rust",
     fence="rust",
@@ -21,9 +65,10 @@ RUST: Language = Language(
             name="rust",
             package="rustc",
             version=("rustc", "--version"),
-            compile=built(f"rustc {OPTIMISED}-C strip=symbols -o program main.rs"),
+            compile=built(f"rustc {OPTIMISED}-C strip=symbols {_LINKER} -o program main.rs"),
             without_main=(" -o program", " --crate-type lib -A dead_code -o program"),
             executable="rustc",
+            harness=("--test -C debug-assertions", "--test-threads=1"),
         ),
     ),
     prints_42='fn main() { println!("{}", 42); }\n',
@@ -41,9 +86,10 @@ RUST: Language = Language(
         r"(?:fn|struct|enum|trait|type|const|static|mod|union|macro_rules!)\s+(?:mut\s+)?(\w+)",
         re.M,
     ),
-    main=re.compile(r"^[ \t]*(?:pub\s+)?fn\s+main\s*\([^{;]*\{", re.M),
-    with_tests=lambda code, tests, number: RUST.in_main(code, tests, f'println!("{number}");'),
+    main=re.compile(r"(?:^|(?<=[;}]))[ \t]*(?:pub\s+)?fn\s+main\s*\([^{;]*\{", re.M),
+    with_tests=_with_tests,
+    for_harness=_TEST,
     test_form="ends with `fn main()` and `assert!`s in it",
-    empty="// nothing\n",
+    empty="pub struct Nothing;\n",
     multipl_e=("rs",),
 )

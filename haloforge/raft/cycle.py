@@ -39,6 +39,7 @@ from haloforge.store.remote import saved
 from haloforge.store.run import FIRST_DEFAULTS, Identity, identity_of, open_run
 from haloforge.store.shards import sampled_by
 from haloforge.tasks.problems import choose_problems, prompts_digest
+from haloforge.tasks.visible import visible_warning
 from haloforge.train.objectives import Objective, contents_of, find_objective
 from haloforge.train.plan import StepPlan
 from haloforge.train.settings import NOT_LEARNED, TrainSettings
@@ -325,6 +326,8 @@ def _open(session: Session, policy: Policy, output: Path, fresh: bool) -> _Run:
     settings = session.settings if fresh else _as_begun(session.settings, output)
     chosen = settings.raft
     problems, excluded = choose_problems(chosen, settings.language)
+    if visible := visible_warning(filter(settings.verify.tests, problems)):
+        session.report.say(f"raft: warning: {visible}")
     sampling, training = raft_sampling(settings), raft_training(settings)
     check_trainable(policy, training)
     system = policy.system_prompt(settings.system)

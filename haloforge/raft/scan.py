@@ -59,13 +59,13 @@ class Scan:
 
     `has_tests` says of each problem whether answers to it are tested, not just compiled.
     `judged` and `solved` count the scored samples of each problem; solved are those that passed, or
-    compiled where there are no tests. `measured` has both counts, of the samples with an index
-    below `first_round` (None: all), as have `mean_reward` and `health`: later rounds go to chosen
-    problems. `dropped` counts the samples that are no candidates by rule, with `best_only` also
-    those below `threshold` (None: 1 for problems whose tests are run, 0.5 for others, and none that
-    fails a verifier of the user's own). `at_fault`
-    has the ids of problems with faulty tests. Repairs are of another `attempt`, whose scan adds to
-    the `candidates` of the first.
+    without tests those that compiled and are not trivial. `measured` has both counts, of the
+    samples with an index below `first_round` (None: all), as have `mean_reward` and `health`: later
+    rounds go to chosen problems. `dropped` counts the samples that are no candidates by rule, with
+    `best_only` also those below `threshold` (None: 1 for problems whose tests are run, 0.5 for
+    others, and none that fails a verifier of the user's own). `at_fault` has the ids of problems
+    with faulty tests. Repairs are of another `attempt`, whose scan adds to the `candidates` of the
+    first.
     """
 
     def __init__(
@@ -123,6 +123,7 @@ class Scan:
             return
         answer = answer or self._reader.read(sample, outcome, place)
         solved = outcome == Outcome.PASSED if self.has_tests[place] else verdict["compiled"]
+        solved = solved and not answer.trivial
         if self._first_round is None or sample["index"] < self._first_round:
             self._meter.add(place, answer, sample["num_tokens"], sample["logprob_sum"])
             self._rewards[reward] += 1
@@ -132,9 +133,13 @@ class Scan:
         self.solved[place] += solved
         good = reward > 0 and reward >= self._thresholds[place] - _REWARD_ROUNDING
         good = good and outcome in self._outcomes
-        self.above_threshold += good
+        self.above_threshold += good and not answer.trivial
         if self._best_only and not good:
             self.dropped["below_threshold"] += 1
+            return
+        # An objective that learns from wrong answers needs those that fail their tests.
+        if answer.trivial and (self._best_only or not self.has_tests[place]):
+            self.dropped["trivial"] += 1
             return
         cut_off = sample["finish_reason"] == "length"
         if cut_off and self._best_only:

@@ -119,13 +119,13 @@ def select(
     """Selects the training data from the samples in `run/cycle_N`; writes `trained.parquet` there.
 
     Drops, in this order (docs/raft.md explains each rule): infrastructure errors and problems with
-    faulty tests, rewards below `reward_threshold`, answers cut off at the length limit, duplicates
-    but for comments and white space, problems that all or none of their samples solve, all but a
-    problem's best `keep_top_percent`, and what exceeds `max_per_problem` and `max_train_samples`.
-    Repairs of failed answers compete with the first answers to their problem, but are no duplicates
-    of these. `seed` breaks ties; the order of the shards does not matter. An `objective` that also
-    learns from wrong answers keeps all that were scored, are not cut off and have an advantage over
-    the others, those that were cut off among them.
+    faulty tests, rewards below `reward_threshold`, trivial programs, answers cut off at the length
+    limit, duplicates but for comments and white space, problems that all or none of their samples
+    solve, all but a problem's best `keep_top_percent`, and what exceeds `max_per_problem` and
+    `max_train_samples`. Repairs of failed answers compete with the first answers to their problem,
+    but are no duplicates of these. `seed` breaks ties; the order of the shards does not matter. An
+    `objective` that also learns from wrong answers keeps all that were scored, are not cut off and
+    have an advantage over the others, those that were cut off among them.
 
     Reads the samples twice and holds some 50 bytes of each, 100 while sorting. Raises InfraError
     where they cannot be read.

@@ -8,9 +8,9 @@ from collections.abc import Iterator
 
 import verifiers.v1 as vf
 
-from haloforge.api import verify
 from haloforge.errors import InputError
 from haloforge.rewards import reward_of
+from haloforge.rewards.rows import judge
 from haloforge.schema import Problem
 from haloforge.tasks.problems import read_problems
 
@@ -30,7 +30,8 @@ class CodeTask(vf.Task[CodeData]):
     async def verdict(self, trace: vf.Trace) -> float:
         """From 0 for no code to 1 for passing all tests. Raises InfraError if it is not judged."""
         problem = Problem.model_validate_json(self.data.problem)
-        return reward_of(await asyncio.to_thread(verify, trace.last_reply, problem))
+        [judged] = await asyncio.to_thread(judge, [trace.last_reply], [problem], None)
+        return min(reward_of(judged.verdict), judged.reward)
 
 
 class CodeConfig(vf.TasksetConfig):

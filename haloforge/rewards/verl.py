@@ -1,15 +1,18 @@
 """For verl, and trainers with its interface: a custom reward function.
 
 reward.custom_reward_function.path=pkg://haloforge.rewards.verl
-reward.custom_reward_function.name=compute_score
+reward.custom_reward_function.name=pass_score
++reward.custom_reward_function.reward_kwargs.settings.run_wall_s=10
 """
 
 import operator
 from collections.abc import Callable
 from typing import Any
 
-from haloforge.api import problem_of, score
+from haloforge.api import JudgeSettings
+from haloforge.data.adapters.verl import PRELUDE
 from haloforge.rewards import reward_of
+from haloforge.rewards.rows import Judged, judge, problem_in
 from haloforge.schema import Outcome
 
 
@@ -53,22 +56,42 @@ for _name in ("add", "sub", "mul", "truediv", "pow"):
     setattr(Score, f"__r{_name}__", _as_number(getattr(operator, _name), reflected=True))
 
 
+def pass_score(
+    data_source: str,
+    solution_str: str,
+    ground_truth: Any,
+    extra_info: dict[str, Any] | None = None,
+    settings: JudgeSettings | None = None,
+    **_: Any,
+) -> Score:
+    """1 if the completion passes its tests, and otherwise 0. `ground_truth` has the tests, as in
+    verl's `prime_code` or in any form of `tests`; `extra_info` may have a `language` other than
+    Python. Raises InfraError if the completion could not be judged."""
+    judged = _judged(solution_str, ground_truth, extra_info, settings)
+    return Score(score=float(judged.solved), acc=float(judged.verdict.outcome is Outcome.PASSED))
+
+
 def compute_score(
     data_source: str,
     solution_str: str,
     ground_truth: Any,
     extra_info: dict[str, Any] | None = None,
+    settings: JudgeSettings | None = None,
     **_: Any,
 ) -> Score:
-    """The reward of a completion, and whether it passed. `ground_truth` has the tests, as in verl's
-    `prime_code` or in any form of `tests`; `extra_info` may have a `language` other than Python.
-    Raises InfraError."""
-    language = (extra_info or {}).get("language") or "python"
-    problem = problem_of({"tests": ground_truth, "language": language})
-    if problem.tests:  # compared as by verl's own judge
-        problem = problem.model_copy(update={"comparison": "float"})
-    elif problem.entry_point and "class Solution" in solution_str:  # there is no prompt to say so
-        name = f"Solution().{problem.entry_point.removeprefix('Solution().')}"
-        problem = problem.model_copy(update={"entry_point": name})
-    [verdict] = score([solution_str], [problem])
-    return Score(score=reward_of(verdict), acc=float(verdict.outcome == Outcome.PASSED))
+    """As `pass_score`, but `score` is graduated: a program that runs and gives a wrong result gets
+    0.7."""
+    judged = _judged(solution_str, ground_truth, extra_info, settings)
+    return Score(score=judged.reward, acc=float(judged.verdict.outcome is Outcome.PASSED))
+
+
+def _judged(
+    completion: str, tests: Any, info: dict[str, Any] | None, settings: JudgeSettings | None
+) -> Judged:
+    problem = problem_in({"tests": tests, "language": (info or {}).get("language") or "python"})
+    as_verl: dict[str, Any] = {"comparison": "float"} if problem.tests else {}
+    if problem.language == "python" and problem.judge != "compile":
+        as_verl["prelude"] = PRELUDE
+    [judged] = judge([completion], [problem.model_copy(update=as_verl)], settings)
+    reward_of(judged.verdict)  # verl has no value for a completion that was not judged
+    return judged

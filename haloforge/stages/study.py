@@ -138,7 +138,7 @@ def _record(settings: Settings, results: Mapping[str, Result]) -> dict[str, Any]
                     stage: {
                         measure: round(values[problem], 6)
                         for measure, values in result.values.items()
-                        if not measure.startswith("compile@") and problem in values
+                        if not measure.startswith(("compile@", "trivial")) and problem in values
                     }
                     for stage, result in results.items()
                 },

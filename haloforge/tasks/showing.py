@@ -2,6 +2,7 @@
 
 import ast
 import re
+from contextlib import suppress
 from typing import Any
 
 from haloforge.schema import CODE_JUDGES, UNPARSED
@@ -62,10 +63,13 @@ def asserts_of(test_code: str) -> list[str]:
 
 
 def shown_asserts(asserts: list[str], names: list[str]) -> list[str]:
-    """The first of `asserts`, and as many more as it takes to contain all `names`."""
+    """The first of `asserts`, and as many more as it takes to contain all `names`. One test always
+    stays hidden, or a table of the shown ones would pass."""
     count = 1
     while count < len(asserts) and hidden_names("\n".join(asserts[:count]), names):
         count += 1
+    while count and set(asserts[:count]) == set(asserts):
+        count -= 1
     return asserts[:count]
 
 
@@ -98,6 +102,21 @@ def _names_shown(test_code: str, names: list[str], kind: str, method: str) -> st
     tests = "\n".join(shown_asserts(asserts_of(test_code), names))
     if tests and not hidden_names(tests, names):
         return f"Your code should pass these tests:\n\n{tests}"
-    described = {kind: f"class `{kind}` with the method `{method}`"} if method else {}
+    described = {name: f"`{_signature(test_code, name)}`" for name in (*names, kind)}
+    described |= {kind: f"class `{kind}` with the method `{method}`"} if method else {}
     defined = dict.fromkeys(kind if name == method else name for name in names)
-    return f"Your code must define {', '.join(described.get(n, f'`{n}`') for n in defined)}."
+    return f"Your code must define {', '.join(described[name] for name in defined)}."
+
+
+def _signature(test_code: str, name: str) -> str:
+    """`name` with the types of the arguments of its first call, if these are all literals."""
+    for node in ast.walk(ast.parse(test_code)):
+        if (
+            isinstance(node, ast.Call)
+            and getattr(node.func, "id", "") == name
+            and not node.keywords
+        ):
+            with suppress(*UNPARSED, TypeError):
+                types = (type(ast.literal_eval(each)).__name__ for each in node.args)
+                return f"{name}({', '.join(types)})"
+    return name

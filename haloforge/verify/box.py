@@ -18,7 +18,7 @@ from typing import Any
 
 from haloforge.errors import InfraError
 from haloforge.verify.limits import MIB, BoxLimits, Guards, kernel_cpu_s
-from haloforge.verify.process import STDERR_CAP, RunResult
+from haloforge.verify.process import STDERR_CAP, RunResult, send_signal
 from haloforge.verify.spawner import descendants
 
 READ_SIZE = 64 * 1024
@@ -103,10 +103,7 @@ class Box:
 
     def kill(self) -> None:
         """End the sandbox. Without namespaces the first process must live on to end the others."""
-        with contextlib.suppress(ProcessLookupError):
-            signal.pidfd_send_signal(
-                self.pidfd, signal.SIGKILL if self.guards.namespaces else signal.SIGTERM
-            )
+        send_signal(self.pidfd, signal.SIGKILL if self.guards.namespaces else signal.SIGTERM)
 
     def end_within(self, seconds: float) -> None:
         """Stop the program unless it ends in that time, without what it waits for a CPU, which

@@ -23,7 +23,7 @@ import ast
 import re
 import sys
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from textwrap import dedent
 from typing import Any
@@ -188,7 +188,9 @@ def extract(completion: str, language: str | None, wanted: Wanted = PROGRAM) -> 
     if not filled:
         return _unfenced(text, language, wanted)
     known = [(block, lang) for block in filled if (lang := _language(block, language))]
-    known = known[-MOST_BLOCKS:]
+    known = [
+        (replace(b, code=_dedented(b.code, lang, wanted)), lang) for b, lang in known[-MOST_BLOCKS:]
+    ]
     codes = [block.code for block, _ in known]
     if not wanted.names:
         codes = _with_steps(codes, [lang for _, lang in known])
@@ -206,6 +208,21 @@ def extract(completion: str, language: str | None, wanted: Wanted = PROGRAM) -> 
         rank = (defined[index], likeness, not excerpt, block.closed, exact, index)
         ranked.append((rank, Extracted(code, lang, block.tag)))
     return max(ranked)[1] if ranked else None
+
+
+def _dedented(code: str, language: str, wanted: Wanted) -> str:
+    """`code` without the indentation that all its lines share, unless it is a function's body."""
+    if not code.lstrip("\n")[:1].isspace():
+        return code
+    lines = [line for line in LANGUAGES[language].masked(code).split("\n") if line.strip()]
+    margin = min((line[: len(line) - len(line.lstrip())] for line in lines), key=len, default="")
+    if not margin or not all(line.startswith(margin) for line in lines):
+        return code
+    flush = re.sub(rf"(?m)^{margin}", "", code)
+    if re.search(r"^(?:return|yield)\b", LANGUAGES[language].masked(flush), re.M):
+        return code
+    may_be_body = language != "python" or (wanted.given and wanted.names)
+    return code if may_be_body and not _defines(flush, language, wanted) else flush
 
 
 def last_block(completion: str) -> Extracted | None:

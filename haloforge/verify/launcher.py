@@ -14,13 +14,13 @@ from types import ModuleType
 
 from haloforge.errors import InfraError
 from haloforge.verify import guards, interpreter, spawner
-from haloforge.verify.process import sealed_file
+from haloforge.verify.process import sealed_file, send_signal
 from haloforge.verify.toolchains import PYTHON
 
 WITHIN_S = 30.0
 _NAMES = (
-    "operations known encoding borrowed candidate handles references reading patches client forms "
-    "tester"
+    "operations known encoding borrowed candidate handles references reading patches client "
+    "collection unittest_tests forms tester"
 )
 FUNCTION = [import_module(f"haloforge.verify.function.{name}") for name in _NAMES.split()]
 """The modules that run in the sandboxes of function tests, each after those that it imports."""
@@ -134,8 +134,7 @@ def _end(
         return
     with contextlib.suppress(subprocess.TimeoutExpired):
         process.wait(WITHIN_S)
-    with contextlib.suppress(ProcessLookupError):
-        signal.pidfd_send_signal(pidfd, signal.SIGKILL)
+    send_signal(pidfd, signal.SIGKILL)
     os.close(pidfd)
     with process:
         pass  # waits, and closes its pipe

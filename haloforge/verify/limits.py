@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from haloforge.schema import Limits
+from haloforge.verify.mirrors import UNPRIVILEGED as UNPRIVILEGED
 from haloforge.verify.settings import VerifySettings
 
 MIB = 1024 * 1024
@@ -16,7 +17,6 @@ MIB = 1024 * 1024
 SPARE_ADDRESSES_MIB = 8192
 # A compilation is limited by its CPU time; its deadline, in case it sleeps, is so many times that.
 ASLEEP = 3
-UNPRIVILEGED = 65534  # nobody, the user of sandboxes where the verifier is root
 OPEN_FILES = 64
 FILES_PER_MIB = 256
 SPARE_TASKS = 1024

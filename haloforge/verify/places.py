@@ -2,7 +2,8 @@
 
 The system's come first, then those on PATH, as installed by rustup, conda, nvm, SDKMAN or a
 cluster's modules. The folders in `verify.path` precede both. Of tools outside of the system's
-folders, sandboxes see the folder in which the tool is installed, read-only.
+folders, sandboxes see the folder in which the tool is installed, read-only, or its mirror if they
+cannot enter that folder.
 """
 
 import contextlib
@@ -16,15 +17,17 @@ import sys
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
+from typing import NamedTuple
 
 from haloforge.errors import InputError, ResourceError
+from haloforge.verify.mirrors import closed_folder, is_personal, mirror, reachable
 from haloforge.verify.spawner import PACKAGES
 
 SYSTEM_PATH = "/usr/local/bin:/usr/bin:/bin"
 SYSTEM = ("/usr", "/bin", "/sbin", "/lib", "/lib32", "/lib64", "/libx32")
 _PYTHON_FACTS = """
 import sys
-print(sys.prefix, sys.base_prefix, "%d.%d" % sys.version_info[:2], sep="\\n")
+print(sys.prefix, sys.base_prefix, "%d.%d" % sys.version_info[:2], sys.executable, sep="\\n")
 """
 
 
@@ -33,6 +36,13 @@ def box_python() -> str:
     system = ("/usr/bin/python3", "/usr/local/bin/python3")
     own = f"{sys.base_prefix}/bin/python3"
     return next((path for path in system if os.access(path, os.X_OK)), own)
+
+
+class Interpreter(NamedTuple):
+    """The command that starts Python in sandboxes, and the folders that it needs there."""
+
+    command: tuple[str, ...]
+    folders: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -52,18 +62,32 @@ class Places:
     def path(self, programs: tuple[str, ...]) -> str:
         """The variable PATH for sandboxes that may run `programs`."""
         others = [str(path.parent) for path in self._outside_system(programs)]
-        return ":".join(dict.fromkeys([*self.first, SYSTEM_PATH, *others]))
+        return ":".join(dict.fromkeys([*self._first(), SYSTEM_PATH, *others]))
 
     def folders(self, programs: tuple[str, ...]) -> list[str]:
         """The folders of `programs` and Python that sandboxes see besides the system's."""
-        names = [*self.first, *(str(_folder_of(path)) for path in self._outside_system(programs))]
-        python = self.python or box_python()
-        if self.python or not _is_system(Path(python)):
-            for prefix in _python_facts(python)[:2]:
-                if closed := _closed_folder(Path(prefix)):
-                    raise ResourceError(f"verify.python: {_advice(closed)}")
-                names.append(prefix)
+        tools = (str(_folder_of(path)) for path in self._outside_system(programs))
+        names = [*self._first(), *tools, *self.interpreter().folders]
         return list(dict.fromkeys(name for name in names if not _is_system(Path(name))))
+
+    def interpreter(self) -> Interpreter:
+        """The Python of sandboxes. Raises ResourceError if it does not run."""
+        python = self.python or box_python()
+        if not self.python and _is_system(Path(python)):
+            return Interpreter((python,))
+        prefix, base, _, executable = _python_facts(python)
+        if not closed_folder(Path(prefix)) and not closed_folder(Path(base).resolve()):
+            return Interpreter((python,), (prefix, base))
+        own, home = Path(prefix).resolve(), reachable(Path(base))
+        # An environment that can be entered needs only new links to its base interpreter.
+        linked = () if closed_folder(own) else ("lib", "lib64", "include", "share")
+        environment = home if prefix == base else mirror(own, True, linked)
+        command = str(environment / "bin" / Path(executable).name)
+        folders = (str(environment), str(home), *([str(own)] if linked else []))
+        if _is_system(home):
+            return Interpreter((command,), folders)
+        # pyenv's builds look for libpython in the folder in which they were installed.
+        return Interpreter(("env", f"LD_LIBRARY_PATH={home}/lib", command), folders)
 
     def packages(self) -> dict[str, str]:
         """What contests let answers import, as this process has it, by its path in sandboxes.
@@ -77,11 +101,17 @@ class Places:
         specs = [importlib.util.find_spec(name) for name in names]
         folders = [Path(spec.origin).parent for spec in specs if spec and spec.origin]
         return {
-            f"{PACKAGES}/{path.name}": str(path)
+            f"{PACKAGES}/{path.name}": str(reachable(path))
             for folder in folders
             for path in (folder, folder.with_name(f"{folder.name}.libs"))
-            if path.is_dir() and not _closed_folder(path)
+            if path.is_dir()
         }
+
+    def _first(self) -> list[str]:
+        """`first` as sandboxes see it. rustup's compiler works there, but not its proxies."""
+        folders = [Path(name) for name in self.first]
+        real = [_resolved(f / "rustc").parent if (f / "rustup").exists() else f for f in folders]
+        return [str(reachable(each, False) if closed_folder(each) else each) for each in real]
 
     def _outside_system(self, programs: tuple[str, ...]) -> list[Path]:
         paths = []
@@ -132,12 +162,13 @@ def _find(program: str, first: tuple[str, ...], users: str) -> Path | None:
         path = _resolved(Path(found))
         if _is_system(path):
             return path
-        if closed := _closed_folder(path):
-            reason = _advice(closed)
-        elif _folder_of(path) in (Path.home(), Path.home() / ".local", *Path.home().parents):
+        home = _folder_of(path)
+        if is_personal(home):
             reason = "its folder holds a user's own files, which no sandbox may see"
+        elif os.geteuid() == 0 and not path.stat().st_mode & stat.S_IXOTH:
+            reason = f"only root may run it: chmod -R o+rX {home}"
         else:
-            return path
+            return reachable(home, False) / path.relative_to(home)
         error = error or ResourceError(f"{program} is in {path.parent}, but {reason}")
     if error:
         raise error
@@ -146,9 +177,11 @@ def _find(program: str, first: tuple[str, ...], users: str) -> Path | None:
 
 def _resolved(path: Path) -> Path:
     """The program itself, if `path` is a link to it or a proxy of rustup."""
-    if path.resolve().name == "rustup":
+    rustup = path.with_name("rustup")  # older versions make their proxies by hard links
+    if path.resolve().name == "rustup" or (rustup.exists() and path.samefile(rustup)):
         with contextlib.suppress(ResourceError):
-            return Path(output_of([path, "--print", "sysroot"]).strip()) / "bin" / path.name
+            sysroot = Path(output_of([path, "--print", "sysroot"]).strip())
+            return sysroot.resolve() / "bin" / path.name
     return path.resolve()
 
 
@@ -157,21 +190,7 @@ def _folder_of(program: Path) -> Path:
     return program.parents[1] if program.parent.name == "bin" else program.parent
 
 
-def _closed_folder(path: Path) -> Path | None:
-    """The first of `path` and the folders above it that the sandboxes' user may not enter."""
-    if os.geteuid() != 0:
-        return None  # sandboxes run as this user
-    for each in (*reversed(path.parents), path):
-        if not each.stat().st_mode & stat.S_IXOTH:
-            return each
-    return None
-
-
-def _advice(closed: Path) -> str:
-    return f"{closed} is closed to the sandbox's user: chmod o+x {closed}"
-
-
 @functools.cache
 def _python_facts(python: str) -> list[str]:
-    """An interpreter's prefix, base prefix and version."""
+    """An interpreter's prefix, base prefix, version and executable."""
     return output_of([python, "-I", "-c", _PYTHON_FACTS]).splitlines()

@@ -1,11 +1,16 @@
 """The result of a run, and the files that sandboxes receive."""
 
+import contextlib
 import fcntl
 import os
 from dataclasses import dataclass
 
+from haloforge.verify.guards import call, syscall
+
 STDERR_CAP = 64 * 1024
-SEALS = fcntl.F_SEAL_WRITE | fcntl.F_SEAL_GROW | fcntl.F_SEAL_SHRINK | fcntl.F_SEAL_SEAL
+# From the kernel's headers: conda's Python is built for old systems, and lacks these names and
+# calls.
+CLOEXEC_AND_SEALING, ADD_SEALS, SEALS, PIDFD_SEND_SIGNAL = 3, 1033, 15, 424
 
 
 @dataclass(frozen=True)
@@ -42,11 +47,17 @@ class RunResult:
         return self.exit_code == 0 and not over
 
 
+def send_signal(pidfd: int, number: int) -> None:
+    """Signal the process of a pidfd, unless it has ended."""
+    with contextlib.suppress(ProcessLookupError):
+        syscall(PIDFD_SEND_SIGNAL, pidfd, number)
+
+
 def sealed_file(name: str, data: bytes) -> int:
     """The descriptor, at offset 0, of a read-only file in memory."""
-    fd = os.memfd_create(name, os.MFD_CLOEXEC | os.MFD_ALLOW_SEALING)
+    fd = call("memfd_create", name.encode(), CLOEXEC_AND_SEALING)
     with open(fd, "wb", closefd=False) as file:
         file.write(data)
     os.lseek(fd, 0, os.SEEK_SET)
-    fcntl.fcntl(fd, fcntl.F_ADD_SEALS, SEALS)
+    fcntl.fcntl(fd, ADD_SEALS, SEALS)
     return fd

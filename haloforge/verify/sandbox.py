@@ -60,6 +60,7 @@ ENVIRONMENT = {
     "LANG": "C.UTF-8",
     "MALLOC_ARENA_MAX": "1",  # each thread would reserve 128 MiB of address space
     "ONLINE_JUDGE": "1",  # without it contest templates read input files of their own
+    "OPENSSL_CONF": "/dev/null",  # node does not start if it may not read its own file
     "OPENBLAS_NUM_THREADS": "1",  # numpy would start a thread per core, over the limit
 }
 # Symbols are resolved once, in the spawner, not in each sandbox.
@@ -68,7 +69,6 @@ DEVICES = ("/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom")
 SYSTEM_FILES = (
     "/etc/alternatives",
     "/etc/ld.so.cache",
-    "/etc/ssl/openssl.cnf",  # node does not start if this exists but cannot be read
     *map(str, Path("/etc").glob("java-*-openjdk")),
 )
 CANARY_SETTINGS = VerifySettings(
@@ -305,7 +305,8 @@ class Sandbox:
             if os.geteuid() == 0:
                 os.chown(folder, UNPRIVILEGED, UNPRIVILEGED)
         environment = {**SPAWNER_ENVIRONMENT, "PATH": self.places.path(programs())}
-        self._launcher = Launcher(command, environment, folder, self.places.python)
+        *before, python = self.places.interpreter().command
+        self._launcher = Launcher([*command, *before], environment, folder, python)
         return self._launcher
 
 

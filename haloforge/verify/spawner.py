@@ -59,6 +59,7 @@ PRELOADED = (
 
 # From the kernel's headers.
 CLONE = {"x86_64": 56, "aarch64": 220}
+PIDFD_OPEN = 434  # conda's Python has no `os.pidfd_open`
 CLONE_PIDFD, CLONE_NEWNS, CLONE_NEWIPC = 0x1000, 0x20000, 0x8000000
 CLONE_NEWUSER, CLONE_NEWPID = 0x10000000, 0x20000000
 MS_RDONLY, MS_NOSUID, MS_NODEV, MS_REMOUNT, MS_BIND = 1, 2, 4, 32, 4096
@@ -73,6 +74,7 @@ def main(codes: list[int]) -> Program:
     channel, shared = socket.socket(fileno=int(sys.argv[1])), sys.argv[2]
     os.umask(0o022)
     del os.environ["LD_BIND_NOW"]
+    os.environ.pop("LD_LIBRARY_PATH", None)  # it is meant for this interpreter, not for compilers
     libc.signal(SIGCHLD, SIG_IGN)  # the kernel reaps sandboxes
     signal.pthread_sigmask(signal.SIG_SETMASK, {signal.SIGINT, signal.SIGTERM})
     if os.path.isdir(PACKAGES):
@@ -86,7 +88,7 @@ def main(codes: list[int]) -> Program:
     if not shared:
         flags |= CLONE_NEWNS | CLONE_NEWPID | CLONE_NEWIPC
     clone, spawner, pidfd, number = CLONE[os.uname().machine], os.getpid(), ctypes.c_int(), 0
-    socket.send_fds(channel, [READY], [os.pidfd_open(spawner)])
+    socket.send_fds(channel, [READY], [syscall(PIDFD_OPEN, spawner)])
     while True:
         message, fds, *_ = socket.recv_fds(channel, 64, MOST_FDS, socket.MSG_CMSG_CLOEXEC)
         if not message:

@@ -158,6 +158,8 @@ def joined(parts: list[str], language: str) -> str:
     code = "\n".join(part.strip("\n") + "\n" for part in parts if part.strip())
     if language in C_FAMILY and len(parts) > 1:
         code = _OWN_HEADER.sub("", code)  # the other parts have its content
+    if language and len(parts) > 1 and (one_file := LANGUAGES[language].one_file):
+        return one_file(code)
     pattern = LANGUAGES[language].heads if language else None
     heads = list(dict.fromkeys(pattern.findall(code))) if pattern else []
     if pattern is None or not heads:

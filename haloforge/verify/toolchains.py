@@ -149,7 +149,8 @@ def needed(verifier: str, problem: Problem, places: Places = HERE) -> Toolchain 
 @functools.cache
 def version(row: Toolchain, places: Places = HERE) -> str:
     """Name and version, such as `gcc 12.2.0 mold`. Raises ResourceError if it is not installed."""
-    program = places.python if row.name == "python" and places.python else require(row, places)
+    is_python = row.name == "python"
+    program = places.python or box_python() if is_python else require(row, places)
     environment = {**os.environ, "PATH": places.path((row.version[0],))}
     try:
         text = output_of([program, *row.version[1:]], environment)

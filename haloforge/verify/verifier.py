@@ -5,16 +5,17 @@ import re
 import threading
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
-from functools import partial
+from functools import cache, partial
 from importlib import metadata
 from typing import TYPE_CHECKING, Any
 
 from haloforge.errors import InfraError, InputError, ProblemFaultError, ResourceError
-from haloforge.schema import Outcome, Problem, Verdict
+from haloforge.schema import CODE_JUDGES, Outcome, Problem, Verdict
 from haloforge.store.cache import cache_folder
 from haloforge.verify import rewards, toolchains
 from haloforge.verify.cache import JudgementCache, content_key
 from haloforge.verify.extract import PLAIN_BUILD, Extracted, answer_of, as_it_stands
+from haloforge.verify.given import given_helpers
 from haloforge.verify.headers import precompile, show
 from haloforge.verify.judges import Judgement, judge
 from haloforge.verify.own import OwnJudge
@@ -22,6 +23,7 @@ from haloforge.verify.own_sources import OwnSource
 from haloforge.verify.sandbox import BUBBLEWRAP, UNSAFE, Sandbox
 from haloforge.verify.settings import FLEET, VerifySettings
 from haloforge.verify.statements import joined
+from haloforge.verify.trivial import defines_nothing
 
 if TYPE_CHECKING:
     import ray
@@ -30,7 +32,7 @@ ATTEMPTS = 2
 DIAGNOSTICS_BYTES = 4096
 JUDGED_BY = {
     *("judge", "tests", "limits", "comparison", "float_tolerance", "checker"),
-    *("test_code", "entry_point"),
+    *("test_code", "entry_point", "ignore_case"),
 }
 """The fields of a problem that affect a judgement."""
 _JUDGED = vars(Judgement(Outcome.NO_CODE)).keys() & Verdict.model_fields.keys()
@@ -172,6 +174,15 @@ class Verifier:
     def _judge(self, answer: Extracted | None, problem: Problem) -> tuple[str, Judgement]:
         if answer is None:
             return "", Judgement(Outcome.NO_CODE)
+        toolchain, judgement = self._run(answer, problem)
+        # This comes second, so that the compiler still says what is wrong with such a block.
+        if judgement.compiled and not self.own:
+            row = toolchains.select(self.settings.verifier, problem.language, answer.language)
+            if row and defines_nothing(answer.code, row.language):
+                return "", Judgement(Outcome.NO_CODE, diagnostics="the code defines nothing")
+        return toolchain, judgement
+
+    def _run(self, answer: Extracted, problem: Problem) -> tuple[str, Judgement]:
         if problem.prelude:
             code = joined([problem.prelude, answer.code], answer.language or "")
             answer = replace(answer, code=code)
@@ -188,8 +199,8 @@ class Verifier:
         judged_by = [name, *toolchain.compile, *toolchain.run]
         if answer.tag == PLAIN_BUILD:
             judged_by.append(answer.tag)
-        if problem.judge == "pytest":
-            judged_by.append(metadata.version("pytest"))
+        if problem.judge in CODE_JUDGES:
+            judged_by += [_pytest_version(), given_helpers(problem)]
         run = partial(judge, answer, toolchain, problem, self.sandbox, self.settings)
         fields = problem.model_dump(include=JUDGED_BY)
         return name, self._cached(answer.code, judged_by, fields, run)
@@ -218,6 +229,14 @@ class Verifier:
 
 _MISSING = re.compile(r"No module named|No such file or directory|Cannot find module")
 """A package or header that may be installed by the next time."""
+
+
+@cache
+def _pytest_version() -> str:
+    try:
+        return metadata.version("pytest")
+    except metadata.PackageNotFoundError:  # reported if a test needs it
+        return ""
 
 
 def _clip(text: str) -> str:

@@ -4,7 +4,9 @@ import json
 
 import pytest
 
+from haloforge.config.raft import RaftSettings
 from haloforge.data.catalogue import find_entry
+from haloforge.tasks.problems import choose_problems
 from tests.perf.measuring import DATA
 from tests.runs import jsonl
 
@@ -46,3 +48,37 @@ def test_the_one_wrong_problem_of_mbpp_is_named(tmp_path, here):
     [fault] = report["faults"]["reference"]["listed"]
     assert f"mbpp/{WRONG}" in fault["why"]
     assert report["references"]["judged"] == report["rows"] == len(rows)
+
+
+def test_weak_tests_are_listed_for_raft_to_exclude(tmp_path, here):
+    def row(name, tests, prompt="Write `size(n)`.", code="n if n > 0 else -n"):
+        reference = {"python": f"def size(n):\n    return {code}"}
+        fields = {"test_code": tests, "reference": reference}
+        return {"problem_id": name, "prompt": f"{name}: {prompt}", **fields}
+
+    both = "assert size(-2) == 2\nassert size(1) == 1"
+    in_cpp = {"language": "cpp", "tests": [{"stdin": n, "stdout": "YES"} for n in "24"]}
+    appended = {
+        "language": "javascript",
+        "judge": "program",
+        "test_code": "console.assert(even(2) === true)",
+        "reference": {"javascript": "const even = (n) => { return n % 2 === 0 }"},
+    }
+    rows = [
+        row("sound", both, code="abs(n)"),
+        row("constant", "assert size(-2) == 2\nassert size(2) == 2"),
+        row("visible", both, prompt=f"For example:\n{both}", code="abs(n)"),
+        row("untested branch", "assert size(5) == 5\nassert size(6) == 6"),
+        {"problem_id": "always yes", "prompt": "Is it even?", **in_cpp},
+        {"problem_id": "always true", "prompt": "Write even.", **appended},
+    ]
+    path, weak = jsonl(tmp_path / "problems.jsonl", rows), tmp_path / "weak.txt"
+    done = here("data", "validate", path, "--strength", "--weak", weak, "--json")
+    assert done.returncode == 0, done.stderr
+    warnings = json.loads(done.stdout)["warnings"]
+    lines = {kind: [each["line"] for each in warnings[kind]["listed"]] for kind in warnings}
+    assert (lines["weak_tests"], lines["visible_tests"]) == ([2, 5, 6], [3])
+    assert 4 in lines["mutants"] and 1 not in lines["mutants"]
+    choice = RaftSettings(prompts=str(path), exclude=str(weak))
+    assert [each.problem_id for each in choose_problems(choice, None).problems] == ["sound"]
+    assert here("data", "validate", path, "--weak", path).returncode == 2

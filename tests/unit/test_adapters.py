@@ -106,11 +106,16 @@ def test_an_mbpp_prompt_shows_one_test_and_more_where_that_hides_a_name():
     assert (full.judge, full.entry_point, full.problem_id) == ("function", "times", "mbpp/601")
     assert full.reference == {"python": "def times(n):\n    return 2 * n".replace("    ", "  ")}
     sanitized = problem("mbpp", rows.MBPP_SANITIZED)
-    assert "import math\nassert double(3) == 6\nassert double(Point())" in str(sanitized.prompt)
+    shown = "import math\nassert double(3) == 6\n\nYour code must define `Point()`."
+    assert str(sanitized.prompt).replace("\n\n\n", "\n\n").endswith(shown)  # not the last test
     solved = problem("mbpp", rows.MBPP_SOLVED)
     assert solved.entry_point == "pairs"  # not the helper that the row names
-    assert "== zero" in str(solved.prompt)
-    setup = {**mbpp(601), "test_setup_code": "root = Node(1)", "test_list": ["assert h(root)"]}
+    assert "must define `zero`" in str(solved.prompt)
+    setup = {
+        **mbpp(601),
+        "test_setup_code": "root = Node(1)",
+        "test_list": ["assert h(root)", "assert h(None)"],
+    }
     assert "root = Node(1)\nassert h(root)" in str(problem("mbpp", setup).prompt)
 
 
@@ -285,7 +290,7 @@ def test_the_styles_of_a_kodcode_question_are_one_group():
     imported, printed = problem("kodcode", rows.KODCODE), problem("kodcode", rows.KODCODE_JUDGE)
     assert imported.group == printed.group == "kodcode/Filter_7"
     assert (imported.judge, printed.judge) == ("pytest", "stdio")
-    assert "assert twice(2) == 4" in str(imported.prompt)
+    assert "`twice(int)`" in str(imported.prompt)
     broken = adapted("kodcode", {**rows.KODCODE, "test": "def test_it(:"})
     assert reason(broken.problem).startswith("its tests do not parse")
 
@@ -300,7 +305,7 @@ def test_instructions_are_taken_by_their_score():
 
 
 def test_a_prompt_is_given_what_it_hides():
-    tests = "def test_it():\n    assert g(f(1)) == 2"
+    tests = "def test_it():\n    assert g(f(1)) == 2\n    assert f(2)"
     shown = "\n\nYour code should pass these tests:\n\nassert g(f(1)) == 2"
     hiding = ("Write f and g.", "Write `f`.", "Take `a`, f it, g it, return `b`.", "f: g")
     for prompt in (*hiding, "f or g", "Print 'f' or 'g'."):
@@ -321,7 +326,7 @@ def test_a_prompt_is_given_what_it_hides():
 def test_a_word_of_english_is_no_name_that_is_shown():
     for word in ("add", "sort", "count"):
         told = asked_with(f"Write a function to {word} two numbers.", f"assert {word}(1, 2) == 3")
-        assert told.endswith(f"\n\nassert {word}(1, 2) == 3")
+        assert told.endswith(f"\n\nYour code must define `{word}(int, int)`.")
     assert asked_with("Compute max_sum.", "assert max_sum([1]) == 1") == "Compute max_sum."
 
 
@@ -331,7 +336,7 @@ def test_a_test_file_s_imports_are_shown():
         "import main\n\ndef test_it():\n    assert main.secret() == 1",
     ):
         told = asked_with("Return 1.", tests, judge="pytest")
-        assert "secret()" in told
+        assert "must define `secret" in told
     module = (
         "import main\n\ndef test_it():\n    assert main.__doc__ and main.sys.stdin and main.add"
     )
@@ -345,7 +350,7 @@ def test_the_last_turn_shows_what_no_turn_does():
     turns = [{"role": "user", "content": "Hi."}, {"role": "user", "content": "Return 1."}]
     fields = {"messages": turns, "test_code": "assert secret() == 1"}
     first, last = with_names_shown(fields)["messages"]
-    assert first == turns[0] and last["content"].endswith("\n\nassert secret() == 1")
+    assert first == turns[0] and last["content"].endswith("must define `secret()`.")
     said = [{"role": "user", "content": "Write secret()."}, turns[1]]
     assert with_names_shown({**fields, "messages": said})["messages"] == said
 

@@ -132,7 +132,7 @@ def test_what_cannot_run_has_no_run_rate_and_no_pass():
     found = score(
         POLICY, problems(2), [judged(0, 0, "compiled"), judged(1, 0, "compiled")], settings
     )
-    assert set(found.measures) == {"compile_rate", "compile@1"}
+    assert set(found.measures) == {"compile_rate", "trivial_rate", "compile@1"}
 
 
 def test_raw_scores_stand_beside_the_others():

@@ -115,7 +115,7 @@ def test_a_user_s_own_entry_is_a_file(tmp_path):
     assert isinstance(found.problem, dict) and isinstance(found.conversation, list)
     assert found.problem["judge"] == "function"
     assert found.problem["reference"] == {"python": ROW["solution"]}
-    assert "assert twice(2) == 4" in found.problem["prompt"]  # it hid the name
+    assert "`twice(int)`" in found.problem["prompt"]  # it hid the name
     assert found.conversation[-1]["content"] == f"```python\n{ROW['solution']}\n```"
     with pytest.raises(InputError, match="line 2: field 'checks' is missing; there: question"):
         entry.adapt({"question": "?", "solution": "pass"}, "rows.jsonl, line 2")

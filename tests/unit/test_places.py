@@ -62,15 +62,10 @@ def test_a_compiler_of_the_user_s_own_comes_after_the_system_s(searched):
     assert judging.check_toolchain("rust", True, named) == ok("toolchain rust", "9.9.9 (rust)")
 
 
-def test_a_compiler_that_sandboxes_may_not_read(searched, monkeypatch):
+def test_a_compiler_that_only_root_may_run(searched, monkeypatch):
     own = searched[1]
     program(own, "rustc", "echo rustc 9.9.9")
+    (own / "rustc").chmod(0o700)
     monkeypatch.setattr(os, "geteuid", lambda: 0)
-    own.parent.chmod(0o700)
-    for folder in own.parent.parents[:-2]:
-        folder.chmod(0o755)
     found = judging.check_toolchain("rust", needed=True).found
-    assert found == (
-        f"rust: rustc is in {own}, but {own.parent} is closed to the sandbox's user: "
-        f"chmod o+x {own.parent}"
-    )
+    assert found == f"rust: rustc is in {own}, but only root may run it: chmod -R o+rX {own.parent}"

@@ -45,7 +45,7 @@ def test_what_a_row_of_sft_says_of_its_problem_is_kept():
     row = row_of(called)
     assert row["messages"] == TURNS, "what is learnt is as it was given"
     asked = row_of(called, "problems")
-    assert asked["prompt"].endswith("\n\nassert secret() == 1")
+    assert asked["prompt"].endswith("must define `secret()`.")
 
 
 @pytest.mark.parametrize("empty", ["problem_id", "group", "difficulty"])
@@ -119,7 +119,7 @@ def test_a_hidden_name_is_shown_where_a_row_of_sft_is_a_problem(tmp_path):
     row = row_of({"messages": TURNS, "test_code": "assert secret() == 1"})
     (tmp_path / "sft.jsonl").write_text(json.dumps(row) + "\n")
     [problem] = read_problems(str(tmp_path / "sft.jsonl"))
-    assert problem.turns()[-1]["content"].endswith("\n\nassert secret() == 1")
+    assert problem.turns()[-1]["content"].endswith("must define `secret()`.")
 
 
 def test_half_a_surrogate_pair_is_told_of_any_field():

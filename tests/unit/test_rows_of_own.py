@@ -29,10 +29,10 @@ def row_of(*rows, purpose="problems", source=OWN):
 def test_a_prompt_of_one_s_own_shows_what_its_tests_call():
     row = {"prompt": "Add two numbers.", "test_code": "assert secret_add(1,2)==3"}
     for called in ({"entry_point": "secret_add"}, {}):
-        assert "assert secret_add(1,2)==3" in row_of({**row, **called})["prompt"]
+        assert "`secret_add(int, int)`" in row_of({**row, **called})["prompt"]
     imported = "from solution import hidden\ndef test_it():\n    assert hidden() == 1\n"
     asked = row_of({"prompt": "One.", "test_code": imported, "judge": "pytest"})
-    assert asked["prompt"].endswith("\n\nassert hidden() == 1")
+    assert asked["prompt"].endswith("must define `hidden()`.")
 
 
 def test_one_prompt_is_one_whatever_the_system_says():

@@ -41,11 +41,11 @@ def test_cycles_by_row(tmp_path):
     path.write_text(json.dumps([record(1), record(2, held_out=None, failures=none)]))
     head, _, first, second, failures = raft_table(path).splitlines()
     assert [cell.strip() for cell in cells(head)[0]] == [
-        *("cycle", "samples", "compile", "passed", "reward", "kept", "loss"),
+        *("cycle", "samples", "compile", "trivial", "passed", "reward", "kept", "loss"),
         *("pass@1 held out", "seconds"),
     ]
     assert [cell.strip() for cell in cells(first)[0]] == [
-        *("1", "1,200", "70.0%", "25.0%", "0.412", "120", "0.900 -> 0.400"),
+        *("1", "1,200", "70.0%", "-", "25.0%", "0.412", "120", "0.900 -> 0.400"),
         *("8.8% [4.6%, 13.8%]", "1,000"),
     ]
     assert [cell.strip() for cell in cells(second)[0]][-2:] == ["-", "1,000"]
@@ -67,9 +67,10 @@ def test_a_narrow_terminal_breaks_cells_and_not_the_table(monkeypatch):
 
 def test_problems_without_tests_and_without_held_out_ones():
     selection = {**record(1)["selection"], "outcomes": {"compiled": 6, "compile_error": 4}}
+    selection["health"] = {"trivial": 0.2}
     table = cycles_table([record(1, selection=selection, held_out=None)])
     head, _, row, *_ = cells(table)
-    assert [cell.strip() for cell in row][2:4] == ["60.0%", "-"]
+    assert [cell.strip() for cell in row][2:5] == ["60.0%", "20.0%", "-"]
     assert "held out" not in " ".join(head)
 
 

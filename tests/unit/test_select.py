@@ -12,6 +12,7 @@ from haloforge.errors import HaloforgeError, InfraError, InputError
 from haloforge.raft import scan
 from haloforge.raft.select import select
 from haloforge.raft.training_set import TrainingSet
+from haloforge.train.objectives import OBJECTIVES, RAFT
 from haloforge.verify.settings import VerifySettings
 from tests.raft_runs import Row, problem, selected, write_attempt, write_cycle
 
@@ -39,10 +40,10 @@ def test_the_best_half_of_each_problem_rounded_up(tmp_path):
 
 
 def test_answers_that_differ_in_comments_and_white_space_count_once(tmp_path):
-    same = "int main() { return 1; }"
+    same = "int main() { putchar(getchar()); }"
     rows = [
         Row("a", 0, 0.7, same),  # judged worse, by a time-out say
-        Row("a", 1, 1.0, "int main()\n{ // one\n    return 1;\n}"),
+        Row("a", 1, 1.0, "int main()\n{ // one\n    putchar(getchar());\n}"),
         Row("a", 2, 1.0, same + " /* again */"),
         Row("b", 0, 1.0, same),
         Row("a", 3, 1.0, 'int main() { puts(" "); }'),
@@ -59,8 +60,8 @@ def test_each_rule_drops_what_the_rules_before_it_left(tmp_path):
         Row("a", 0, 0.0, outcome="infra_error", finish="length"),
         Row("a", 1, 0.3, finish="length"),
         Row("a", 2, 0.5, finish="length"),
-        Row("a", 3, 0.5, "same"),
-        Row("a", 4, 0.5, "same"),
+        Row("a", 3, 0.5, "putchar(getchar());"),
+        Row("a", 4, 0.5, "putchar(getchar());"),
     ]
     selection = selected(tmp_path, rows)
     assert kept(selection) == [("a", 3)]
@@ -136,6 +137,16 @@ def test_problems_that_all_or_none_of_their_samples_solve(tmp_path):
     without = selected(tmp_path / "none", rows, problems=problems, drop_solved_by_none=True)
     assert {name for name, _ in kept(without)} == {"all", "some"}
     assert without.dropped["solved_by_none"] == 2
+
+
+@pytest.mark.parametrize("objective", [RAFT, OBJECTIVES["grpo"]()])
+def test_without_tests_a_trivial_program_is_not_trained_on(tmp_path, objective):
+    rows = [Row("a", 0, 0.5, "int main() {}"), Row("a", 1, 0.5, "int twice(int n) { return n+n; }")]
+    write_cycle(tmp_path, 1, [*rows, Row("a", 2, 0.0)])
+    problems = [problem("a", tests=False)]
+    selection = select(tmp_path, 1, problems, RaftSettings(), VerifySettings(), 0, objective)
+    assert ("a", 1) in kept(selection) and ("a", 0) not in kept(selection)
+    assert (selection.dropped["trivial"], selection.solved.tolist()) == (1, [1])
 
 
 def test_without_tests_what_compiles_is_solved(tmp_path):
@@ -245,7 +256,7 @@ def test_the_rules_do_what_a_plain_reading_of_them_says(seed, tmp_path):
         if problem_number % 3:
             rewards[draw.randrange(10)] = 1.0
         for number, reward in enumerate(rewards):
-            row = Row(f"p{problem_number}", number, reward, f"int x{number % 7};")
+            row = Row(f"p{problem_number}", number, reward, f"putchar(getchar() + {number % 7});")
             finish = "length" if draw.random() < 0.1 else "stop"
             lost = "infra_error" if draw.random() < 0.1 else None
             rows.append(row._replace(finish=finish, outcome=lost))
@@ -326,7 +337,7 @@ def test_every_row_says_where_it_comes_from(tmp_path):
 
 def test_earlier_cycles_follow_and_repeat_nothing(tmp_path):
     def code(number):
-        return f"int main() {{ return {number}; }}"
+        return f"int main() {{ putchar(getchar() + {number}); }}"
 
     problems = [problem("a"), problem("b")]
     rules = {"problems": problems, "train_on": "all", "max_train_samples": 4}

@@ -62,7 +62,7 @@ def test_a_refused_reference_travels_without_code(tmp_path):
     one = {"prompt": "x", "tests": TESTS, "reference": {"cobol": "STOP RUN.", "c/c": "x"}}
     rows = [one, {"prompt": "y"}, {**one, "prompt": "z", "reference": {"python": "print(2)"}}]
     path.write_text("".join(json.dumps(row) + "\n" for row in rows))
-    found = list(_samples([str(path)], np.array([True, False, True]), own=False))
+    found = list(_samples([str(path)], False, np.array([True, False, True])))
     assert [each["sample_id"] for each in found] == ["0/cobol", "0/c/c", "2/python"]
     assert [each["code"] for each in found] == ["", "", "print(2)"]
     assert _fault(found[0], {}) == (Kind.UNJUDGED, "no toolchain for language 'cobol'")
@@ -71,7 +71,7 @@ def test_a_refused_reference_travels_without_code(tmp_path):
         None,
         "python",
     ]
-    assert len(list(_samples([str(path)], np.array([True]), own=False))) == 2
+    assert len(list(_samples([str(path)], False, np.array([True])))) == 2
 
 
 @pytest.mark.parametrize(

@@ -30,7 +30,7 @@ def cycles_table(records: Sequence[Mapping[str, Any]]) -> str:
     Rates are shares of the scored samples; `passed` is empty if no problem has tests.
     """
     measure = next((r["held_out"]["measure"] for r in records if r["held_out"]), None)
-    head = ["cycle", "samples", "compile", "passed", "reward", "kept", "loss"]
+    head = ["cycle", "samples", "compile", "trivial", "passed", "reward", "kept", "loss"]
     head += [f"{measure} held out"] if measure else []
     tested = any(r["selection"]["outcomes"].get(each) for r in records for each in _TESTED)
     rows = [_row(record, tested, measure is not None) for record in records]
@@ -43,11 +43,12 @@ def _row(record: Mapping[str, Any], tested: bool, scored: bool) -> list[str]:
     outcomes = selection["outcomes"]
     judged = num_scored(outcomes)
     compiled = judged - sum(outcomes.get(each, 0) for each in _NO_PROGRAM)
-    reward = selection.get("mean_reward")
+    reward, trivial = selection.get("mean_reward"), selection.get("health", {}).get("trivial")
     row = [
         str(record["cycle"]),
         f"{selection['samples']:,}",
         _share(compiled, judged),
+        _NONE if trivial is None or not judged else f"{trivial:.1%}",
         _share(outcomes.get(Outcome.PASSED, 0), judged) if tested else _NONE,
         _NONE if reward is None or not judged else f"{reward:.3f}",
         f"{selection['kept']:,}" if "kept" in selection else _NONE,

@@ -3,8 +3,8 @@
 A test is what a program reads and prints, or the arguments of a call and its result. Calls are
 judged by the rules of `eval/testing_util.py` in hendrycks/apps, which others took over (verl's
 `prime_code`, rLLM, TACO): lists may stand for tuples, and an expected list of one for its element,
-where theirs take the first element of any list. Arguments are a list, or text with one of them, as
-JSON, on each line.
+where theirs take the first element of any list. Floats may differ by 1e-6, as printed numbers may.
+Arguments are a list, or text with one of them, as JSON, on each line.
 """
 
 import json
@@ -17,8 +17,8 @@ from haloforge.tasks.conversations import literal
 Tests = list[dict[str, str]]
 INPUTS = ("input", "inputs", "in", "stdin")
 OUTPUTS = ("output", "outputs", "out", "stdout", "expected_output")
-WITHIN = ("ground_truth", "test_cases", "input_output")
-"""Where verl, SYNTHETIC-1 and APPS have the tests of a row."""
+WITHIN = ("ground_truth", "test_cases", "input_output", "unit_tests")
+"""Where verl, SYNTHETIC-1, APPS and NeMo Gym have the tests of a row."""
 SHOWN = ("public", "sample", "visible", "example", "examples")
 PARTS = (*SHOWN, "private", "hidden", "generated")
 COLUMNS = frozenset(
@@ -41,21 +41,31 @@ CALLS = """\
 import json
 cases = json.loads({cases})
 
-def plain(value):
-    return [plain(part) for part in value] if isinstance(value, (list, tuple)) else value
-
 def keyed(value):
     if isinstance(value, dict) and all(str(key).lstrip("-").isdigit() for key in value):
         return {{int(key): part for key, part in value.items()}}
     return value
 
+def same(found, wanted):
+    if isinstance(found, (list, tuple)) and isinstance(wanted, list):
+        return len(found) == len(wanted) and all(map(same, found, wanted))
+    if isinstance(found, dict) and isinstance(wanted, dict):
+        named = {{str(key) if type(key) is int else key: part for key, part in found.items()}}
+        alike = len(found) == len(wanted) and named.keys() == wanted.keys()
+        return alike and all(same(named[key], wanted[key]) for key in wanted)
+    numbers = isinstance(found, (int, float)) and type(wanted) in (int, float)
+    if numbers and (isinstance(found, float) or type(wanted) is float) and abs(wanted) < 1e300:
+        scale = max(1, abs(wanted)) if type(wanted) is float else 1
+        return abs(found) < 1e300 and abs(found - wanted) <= 1e-6 * scale
+    return found == wanted
+
 def check(candidate):
     for given, wanted in cases:
         if len(given) == 1:
             given = [keyed(given[0])]
-        found, wanted = plain(candidate(*given)), keyed(wanted)
-        alone = keyed(wanted[0]) if isinstance(wanted, list) and len(wanted) == 1 else wanted
-        assert found == wanted or found == alone, (given, found, wanted)
+        found = candidate(*given)
+        alone = wanted[0] if isinstance(wanted, list) and len(wanted) == 1 else wanted
+        assert same(found, wanted) or same(found, alone), (given, found, wanted)
 """
 
 
@@ -77,11 +87,13 @@ def judge_fields(tests: Any, statement: str = "", function: str = "") -> dict[st
         judge = "pytest" if _OF_ANSWER.search(tests) else "function"
         return {"judge": judge, "test_code": tests}
     tests = unpack(tests)
-    if isinstance(tests, dict):
-        tests = unpack(tests.get("ground_truth", tests))
+    if isinstance(tests, dict) and "ground_truth" in tests:
+        return judge_fields(tests["ground_truth"], statement, function)
     for name in CODE if isinstance(tests, dict) else ():
         if tests.get(name):
             return {"judge": CODE[name], "test_code": tests[name]}
+    if isinstance(tests, dict) and any(tests.get("assert_case") or ()):
+        return {"judge": "function", "test_code": _assert_cases(tests)}
     parts = _parts(tests)
     lines = tests[parts[0]] if len(parts) == 1 else tests
     lines = lines if isinstance(lines, list) else []
@@ -106,6 +118,18 @@ def judge_fields(tests: Any, statement: str = "", function: str = "") -> dict[st
         "entry_point": f"Solution().{name}" if in_class else name,
         "limits": LIMITS,
     }
+
+
+def _assert_cases(tests: dict[str, Any]) -> str:
+    """The code in verl's `assert_case`, which its sandbox runs after the answer."""
+    cases = tests["assert_case"]
+    cases = [cases] if isinstance(cases, str) else cases
+    beside = [half for name in ("inputs", "outputs") for half in tests.get(name) or ()]
+    if not all(isinstance(case, str) for case in cases) or any(
+        str(h or "").strip() for h in beside
+    ):
+        raise ValueError("expected 'assert_case' to be Python code, with empty inputs and outputs")
+    return "\n".join(cases)
 
 
 def cases_in(tests: Any, function: str | None = None) -> list[Case]:

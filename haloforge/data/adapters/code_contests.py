@@ -35,6 +35,8 @@ SOURCES = {1: "codechef", 2: "codeforces", 3: "hackerearth", 4: "codejam", 5: "a
 DIFFICULTIES = ["", "easy", "medium", "hard", "harder", "hardest", "external"]
 """By the hub's numbers; the following ones are the letters of Codeforces, from A."""
 MEBIBYTE = 2**20
+AS_ITS_JUDGE = {"float_tolerance": 1e-5, "ignore_case": True}
+"""As `OutputsMatch` in the set's `execution/tester_sandboxer.cc` compares."""
 
 
 def adapt(row: Row, options: LanguageOptions) -> Adapted:
@@ -53,6 +55,7 @@ def adapt(row: Row, options: LanguageOptions) -> Adapted:
     problem: dict[str, Any] = {
         **names,
         **judged,
+        **AS_ITS_JUDGE,
         "limits": limits(_seconds(row), (number(row, "memory_limit_bytes") or 0) / MEBIBYTE),
         "reference": solutions,
         "difficulty": _difficulty(row),

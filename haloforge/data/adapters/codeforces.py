@@ -88,6 +88,7 @@ def adapt_problem(row: Row, options: TestOptions) -> Adapted:
     checker = text(row, "generated_checker")
     if checker and isinstance(problem, dict):
         del problem["comparison"]
+        problem.pop("ignore_case", None)
         problem["checker"] = checker_script(checker)
     return Adapted(problem, no_answers)
 

@@ -1,6 +1,7 @@
 """What data sets of programming contests have in common: tests, limits, checkers."""
 
 import json
+import re
 from itertools import takewhile
 from typing import Any
 
@@ -13,6 +14,11 @@ from haloforge.tasks.showing import with_names_shown
 
 SMALLEST_MB = 64
 """Some contests allow less, but an interpreter or a large standard library needs this much."""
+_ANY_CASE = re.compile(
+    r"(?i)\b(?:print|output)\b[^\n]{0,80}\bin (?:any|either|arbitrary) (?:letter )?"
+    r"(?:case|register)\b(?!,)"
+    r"|\b(?:answer|output|checker)\b[^.\n]{0,30}\bcase[- ]insensitive"
+)
 
 
 def stdio(
@@ -21,10 +27,13 @@ def stdio(
     """The fields of a problem that is judged by what a program prints. Those of the `public` tests
     with which `tests` begin may be told.
 
-    Words are compared one by one, and numbers with a fraction within 1e-6, as contests do.
+    Words are compared one by one, and numbers with a fraction within 1e-6, as contests do. Case
+    is ignored if the statement allows any.
     """
     prompt = question if language is None else asked_in(question, language)
     judge: dict[str, Any] = {"judge": "stdio", "tests": tests, "comparison": "float"}
+    if _ANY_CASE.search(question):
+        judge["ignore_case"] = True
     shown = set(map(_stripped, public or []))
     if first := len([*takewhile(lambda test: _stripped(test) in shown, tests)]):
         judge["num_public_tests"] = first

@@ -22,7 +22,7 @@ from haloforge.data.adapters.adapter import (
 from haloforge.data.adapters.fields import text, texts, wrong
 from haloforge.data.adapters.numpy_free import without_numpy
 from haloforge.files.rows import Row
-from haloforge.tasks.showing import asserts_of, shown_asserts
+from haloforge.tasks.showing import asserts_of, hidden_names, shown_asserts, with_names_shown
 from haloforge.tasks.suites.evalplus import mbpp_plus
 from haloforge.tasks.suites.mbpp import TASK, TEST_IDS
 from haloforge.tasks.suites.protocol import INSTRUCT
@@ -60,9 +60,13 @@ def adapt(row: Row, options: Options) -> Adapted:
         entry_point = _entry_point(asserts, names)
     except (SyntaxError, ValueError) as error:
         return no_problem(str(error), _split(row))
-    shown = [*setup, *shown_asserts(asserts, names)]
+    shown = shown_asserts(asserts, names)
+    prompt = TASK.format(text=question.strip(), tests="\n".join([*setup, *shown]))
+    if hidden_names("\n".join(shown), names):  # only the last test has them
+        asked = {"prompt": prompt if shown else question.strip(), "test_code": test_code}
+        prompt = with_names_shown(asked)["prompt"]
     problem: dict[str, Any] = {
-        "prompt": TASK.format(text=question.strip(), tests="\n".join(shown)),
+        "prompt": prompt,
         "judge": "function",
         "test_code": test_code,
         "entry_point": entry_point,

@@ -13,10 +13,9 @@ from haloforge.data.adapters.adapter import (
     unfenced,
 )
 from haloforge.data.adapters.answers import conversation_of
-from haloforge.data.adapters.apps import PRELUDE
 from haloforge.data.adapters.cases import COLUMNS, is_own
 from haloforge.data.adapters.fields import judge_in, text, unpacked, wrong
-from haloforge.data.adapters.verl import SHAPES, without_verl
+from haloforge.data.adapters.verl import PRELUDE, SHAPES, without_verl
 from haloforge.errors import InputError
 from haloforge.files.rows import Row, without_nulls
 from haloforge.schema import Message, Problem, digest
@@ -73,9 +72,9 @@ def showing_problem(fields: dict[str, Any], place: str) -> Problem:
     any form that `cases.py` knows, and the row may be one of verl's. Raises InputError."""
     of_verl = any(name in fields for name in REWARDS)
     fields = _judged(_named(without_verl(Row(fields, place))))
-    if of_verl and fields.get("tests"):  # as its own judge compares, with what that provides
+    if of_verl:  # as its own judge compares, with what that provides
         own = {} if fields.get("language", "python") != "python" else {"prelude": PRELUDE}
-        fields = {**own, **fields, "comparison": "float"}
+        fields = {**own, **fields, **({"comparison": "float"} if fields.get("tests") else {})}
     try:
         fields = with_names_shown(fields)
     except ValueError as error:

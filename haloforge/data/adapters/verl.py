@@ -5,11 +5,19 @@ Shape: "Prepare Data for Post-Training" in verl's documentation: turns in `promp
 forms of verl's `prime_code`, SkyRL's `lcb` or Code-R1, which adds a solution in `extra_info`.
 """
 
+from haloforge.data.adapters import apps
 from haloforge.data.adapters.adapter import shape
 from haloforge.data.adapters.fields import text, unpacked, wrong
 from haloforge.files.rows import Row
 from haloforge.tasks.conversations import REWARDS, question_in, read_turns, turns_in
 
+PRELUDE = f"""\
+from bisect import *
+from typing import *
+{apps.PRELUDE}import bisect, copy, functools, json, operator, re, string
+sys.setrecursionlimit(600_000)
+"""
+"""The names and the depth of recursion that `prime_code` gives each answer."""
 SHAPES = (
     shape("prompt reward_model", "data_source ability extra_info"),
     shape("prompt reward_spec", "data_source env_class extra_info"),

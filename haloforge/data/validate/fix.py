@@ -13,8 +13,8 @@ from haloforge.data.validate.report import is_report
 from haloforge.data.validate.results import Results
 from haloforge.data.written import ended
 from haloforge.errors import InputError
-from haloforge.files.jsonl import whole
-from haloforge.store.outputs import Outputs, sidecar_path
+from haloforge.files.jsonl import whole, write_lines
+from haloforge.store.outputs import Outputs, never, sidecar_path
 
 
 def rejected_path(output: Path) -> Path:
@@ -49,6 +49,21 @@ def outputs_of(
         described(rows, origin_of(files), "overlap", fresh) if rows else None,
         Outputs([report], is_report, fresh) if report is not None else None,
     )
+
+
+def ids_output(path: Path, others: Sequence[str | Path | None], fresh: bool) -> Outputs:
+    """The output for a list of problem ids. Users edit such lists, so only `fresh` replaces one.
+    Raises InputError if it exists, or is one of the `others` that the command uses."""
+    if path.resolve() in {Path(other).resolve() for other in others if other}:
+        raise InputError(f"{path}: is used by this command already; choose another name")
+    return Outputs([path], never, fresh)
+
+
+def write_ids(output: Outputs, ids: Sequence[str]) -> None:
+    """Writes the ids as `raft.exclude` reads them: one per line, or as rows in a `.jsonl` file."""
+    with output.making() as [made]:
+        as_rows = output.paths[0].suffix.lower() == ".jsonl"
+        write_lines(made, [json.dumps({"problem_id": name}) if as_rows else name for name in ids])
 
 
 def write_apart(

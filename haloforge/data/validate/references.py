@@ -1,6 +1,6 @@
 """Runs the reference solutions of problems against their tests, as samples are judged."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from itertools import chain, compress
 from typing import Any
@@ -40,35 +40,60 @@ def judge_rows(
 ) -> int:
     """Judges the references of the rows of `files` and returns how many there were. `counts` has
     the number of references of each row, 0 to leave it out; `told` is called for each that fails or
-    cannot be judged. Problems are read as they are judged. Those in flight when a process dies are
-    judged again."""
-    total = int(counts.sum())
-    if not total:
-        return 0
+    cannot be judged."""
+    own = session.settings.verify.own() is not None
+    samples = partial(_samples, tuple(files), own)
+    for sample, verdict in judge_each(session, "references", "solutions", counts, samples):
+        if (fault := _fault(sample, verdict)) is not None:
+            language = sample["sample_id"].partition("/")[2]
+            name = f"problem {verdict['problem_id']}, reference in {language}"
+            told(fault[0], sample["index"], f"{name}: {fault[1]}")
+    return int(counts.sum())
+
+
+def judge_each(
+    session: Session,
+    title: str,
+    unit: str,
+    counts: npt.NDArray[np.int64],
+    samples: Callable[[npt.NDArray[np.bool_]], Iterator[dict[str, Any]]],
+) -> Iterator[tuple[dict[str, Any], dict[str, Any]]]:
+    """Each sample once, with its verdict. `samples` makes those of the rows that it is given, of
+    which there are `counts`; their `index` is the row's number. Problems are read as they are
+    judged. Those in flight when a process dies are judged again."""
+    if not (total := int(counts.sum())):
+        return
     settings = reference_settings(session.settings.verify)
-    own = settings.own() is not None
     left = counts.copy()
-    judged: dict[int, set[str]] = {}  # the languages so far of rows that are not complete
+    judged: dict[int, set[str]] = {}  # the samples so far of rows that are not complete
 
     def rows() -> StoredRows:
-        return partial(_samples, tuple(files), _first(left > 0, counts), own)
+        return partial(samples, _first(left > 0, counts))
 
-    with session.report.stage("references", total, "solutions") as stage:
+    with session.report.stage(title, total, unit) as stage:
         for sample, verdict in judge_stored(
-            session, "references", settings, ray.put({}), lambda: int(left.sum()), rows
+            session, title, settings, ray.put({}), lambda: int(left.sum()), rows
         ):
-            row, language = sample["index"], sample["sample_id"].partition("/")[2]
-            if not left[row] or language in judged.get(row, ()):
+            row = sample["index"]
+            if not left[row] or sample["sample_id"] in judged.get(row, ()):
                 continue
-            judged.setdefault(row, set()).add(language)
+            judged.setdefault(row, set()).add(sample["sample_id"])
             left[row] -= 1
             stage.advance()
             if not left[row]:
                 del judged[row]
-            if (fault := _fault(sample, verdict)) is not None:
-                name = f"problem {verdict['problem_id']}, reference in {language}"
-                told(fault[0], row, f"{name}: {fault[1]}")
-    return total
+            yield sample, verdict
+
+
+def problems_in(
+    files: Sequence[str], wanted: npt.NDArray[np.bool_]
+) -> Iterator[tuple[int, Problem]]:
+    """The number and the problem of each `wanted` row."""
+    if not wanted.any():
+        return
+    rows = chain.from_iterable(read_file(file) for file in files)
+    for number, (place, line) in compress(enumerate(rows), wanted):
+        yield number, parse_problem(without_nulls(own_form(parse_row(line, place), place)), place)
 
 
 def _first(left: npt.NDArray[np.bool_], counts: npt.NDArray[np.int64]) -> npt.NDArray[np.bool_]:
@@ -95,14 +120,12 @@ def _fault(sample: dict[str, Any], verdict: dict[str, Any]) -> tuple[Kind, str] 
 
 
 def _samples(
-    files: Sequence[str], wanted: npt.NDArray[np.bool_], own: bool
+    files: Sequence[str], own: bool, wanted: npt.NDArray[np.bool_]
 ) -> Iterator[dict[str, Any]]:
     """The references of the `wanted` rows, as rows of STORED_SCHEMA; `index` is the row's number.
     One that cannot be judged is a sample without code, whose `completion` says why. The user's
     `own` verifier judges any language."""
-    rows = chain.from_iterable(read_file(file) for file in files)
-    for number, (place, line) in compress(enumerate(rows), wanted):
-        problem = parse_problem(without_nulls(own_form(parse_row(line, place), place)), place)
+    for number, problem in problems_in(files, wanted):
         for language, code in problem.reference.items():
             variant = variant_in(problem, language, own)
             refused = isinstance(variant, str)

@@ -11,6 +11,7 @@ import numpy as np
 from rich.console import Console
 from rich.table import Table
 
+from haloforge.console.names import plural
 from haloforge.console.sanitize import one_line, visible
 from haloforge.data.validate.benchmarks import Benchmarks
 from haloforge.data.validate.contamination import Index
@@ -138,6 +139,7 @@ def print_findings(told: Findings) -> None:
             if references["skipped"]
             else f"references: {references['passed']} of {references['judged']} pass"
         ),
+        *_weak_lines(told.get("weak", {})),
         *_benchmark_lines(told["contamination"]),
         *examples,
     ]
@@ -154,6 +156,19 @@ def _mix(counts: Mapping[str, int]) -> str:
     shares = [f"{one_line(name)} {count / total:.1%}" for name, count in counts.items()]
     more = len(shares) - _MOST_NAMES
     return ", ".join(shares[:_MOST_NAMES]) + (f" and {more} more" if more > 0 else "")
+
+
+def _weak_lines(weak: Mapping[str, Any]) -> list[str]:
+    lines = []
+    if weak.get("probes") or weak.get("problem_ids"):
+        found = plural(len(weak["problem_ids"]), "problem")
+        advice = "; --weak FILE lists them for raft.exclude" if weak["problem_ids"] else ""
+        lines.append(f"weak tests: {found}{advice}")
+    if weak.get("mutants"):
+        lines.append(f"mutants: {weak['mutants_passed']} of {weak['mutants']} pass")
+    if weak.get("not_judged"):
+        lines.append(f"weak tests: {plural(weak['not_judged'], 'program')} could not be judged")
+    return lines
 
 
 def _benchmark_lines(contamination: Mapping[str, Any]) -> list[str]:

@@ -12,7 +12,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from haloforge.data.validate.duplicates import near_repeats, repeats
-from haloforge.data.validate.rows import Fault, Kind
+from haloforge.data.validate.rows import OF_TESTS, Fault, Kind
 from haloforge.data.validate.stage import FACTS
 from haloforge.data.validate.words import I64
 
@@ -34,7 +34,7 @@ class Results:
         self.bad = self._checked_bad = np.zeros(0, np.bool_)
         self.repeated: dict[Kind, I64] = {}
         self.near = np.zeros(0, np.int64)
-        self._judged: dict[Kind, dict[int, str]] = {Kind.REFERENCE: {}, Kind.UNJUDGED: {}}
+        self._judged: dict[Kind, dict[int, str]] = {kind: {} for kind in Kind}
         self.references_failed = 0
 
     def __len__(self) -> int:
@@ -81,6 +81,10 @@ class Results:
         if kind is Kind.REFERENCE:
             self.bad[row] = True
 
+    def warn(self, kind: Kind, row: int, why: str) -> None:
+        """Stores a warning about a row's tests; of several, the same one in any order."""
+        self._judged[kind][row] = min(why, self._judged[kind].get(row, why))
+
     def place(self, row: int) -> tuple[str, int]:
         """The file of a row, and its line there, or its number in a table."""
         facts = self.facts[row]
@@ -100,11 +104,12 @@ class Results:
                 yield row, faults
 
     def warnings(self) -> Iterator[tuple[int, Fault]]:
-        """Each near duplicate, in order, then each row whose reference was not judged."""
+        """Each near duplicate, in order, then the other warnings by kind."""
         for row in map(int, np.flatnonzero(self.near >= 0)):
             yield row, (Kind.NEAR_DUPLICATE, f"like {self._line(self.near[row])}")
-        for row, why in sorted(self._judged[Kind.UNJUDGED].items()):
-            yield row, (Kind.UNJUDGED, why)
+        for kind in (Kind.UNJUDGED, *OF_TESTS):
+            for row, why in sorted(self._judged[kind].items()):
+                yield row, (kind, why)
 
     def _line(self, row: int) -> str:
         return "{}, line {}".format(*self.place(row))

@@ -42,6 +42,9 @@ class Kind(StrEnum):
     CONTAMINATED = "contaminated", "holds a task of a benchmark"
     NEAR_DUPLICATE = "near_duplicate", "very like an earlier row"
     UNJUDGED = "unjudged", "a reference could not be judged"
+    WEAK_TESTS = "weak_tests", "an empty or a constant program passes its tests"
+    VISIBLE_TESTS = "visible_tests", "its prompt shows all its tests"
+    MUTANTS = "mutants", "its reference still passes after a small change"
 
     def __new__(cls, name: str, meaning: str = "") -> Self:
         kind = str.__new__(cls, name)
@@ -49,7 +52,8 @@ class Kind(StrEnum):
         return kind
 
 
-WARNINGS = {kind: kind.meaning for kind in (Kind.NEAR_DUPLICATE, Kind.UNJUDGED)}
+OF_TESTS = (Kind.WEAK_TESTS, Kind.VISIBLE_TESTS, Kind.MUTANTS)
+WARNINGS = {kind: kind.meaning for kind in (Kind.NEAR_DUPLICATE, Kind.UNJUDGED, *OF_TESTS)}
 FAULTS = {kind: kind.meaning for kind in Kind if kind not in WARNINGS}
 
 Fault = tuple[Kind, str]

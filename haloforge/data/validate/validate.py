@@ -15,6 +15,7 @@ from haloforge.data.validate.report import Findings, findings
 from haloforge.data.validate.results import Results
 from haloforge.data.validate.rows import Purpose
 from haloforge.data.validate.stage import BATCH, MAX_FILES, Checks
+from haloforge.data.validate.weak import find_weak
 from haloforge.errors import InputError
 from haloforge.files.streams import drain, list_files, read_rows, with_progress
 from haloforge.model.bases import BUNDLED
@@ -33,6 +34,8 @@ class Rules:
     `max_tokens` are wrong; those longer than `max_length`, the trainer's limit, are counted.
     `similar` is the Jaccard similarity of near duplicates, `overlap` the share of a benchmark
     prompt's 8-grams that makes a row contaminated. The report lists `listed` rows of each kind.
+    With `references` programs are run: references, and wrong programs that tests must reject, among
+    which `strength` adds mutants of the references.
     """
 
     purpose: Purpose | None = None
@@ -43,6 +46,7 @@ class Rules:
     contamination: bool = True
     references: bool = True
     listed: int = 20
+    strength: bool = False
 
 
 def files_of(locations: Sequence[str]) -> list[str]:
@@ -89,9 +93,11 @@ def validate(
         # First, so that of two duplicates the one with a good reference is kept.
         judged = judge_references(session, files, results) if rules.references else None
         results.compare(rules.similar)
+        weakness = find_weak(session, files, results, rules.references, rules.strength)
         report = findings(results, files, rules, base.name, benchmarks, index, judged)
+        report["weak"] = asdict(weakness)
         if outputs is not None:
-            filters = {k: v for k, v in asdict(rules).items() if k != "listed"}
+            filters = {k: v for k, v in asdict(rules).items() if k not in ("listed", "strength")}
             filters |= {"model": base.name, "against": list(against)}
             write_apart(outputs, files, drain(read_rows(files)), results, come_from, filters)
     return report

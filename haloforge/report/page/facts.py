@@ -33,7 +33,7 @@ _SHARES = {
     "no_code": "no code in the answer",
     "cut_off": "cut off at the token limit",
     "timed_out": "timed out",
-    "trivial": "trivial: cannot print, or does not read its input",
+    "trivial": "trivial: does nothing, cannot print, or does not read its input",
 }
 
 

@@ -127,7 +127,7 @@ def _compile_only(run: Run) -> Iterator[str]:
         also = "" if some else "; no pass@k can be given"
         yield (
             f"only compiling is judged in {where}: no problem there has tests that can be run, so "
-            f"a program that does nothing scores as well as a right one{also}"
+            f"a wrong program scores as well as a right one{also}"
         )
 
 

@@ -134,6 +134,8 @@ class Server:
             trait = "awaitable"
         elif hasattr(kind, "__get__"):
             trait = "function"
+        elif not base and kind.__module__ not in ("builtins", "solution"):
+            trait = f"library {str(kind.__module__).partition('.')[0]}"
         return {"handle": [self.handle(value), kind.__name__, trait]}
 
     def resolve(self, tag: str, content: Any) -> Any:

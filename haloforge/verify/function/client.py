@@ -17,6 +17,7 @@ from haloforge.verify.function.patches import Patches
 from haloforge.verify.function.reading import Reading
 from haloforge.verify.function.references import (
     ORIGINAL,
+    ClosedObjectError,
     References,
     UnsupportedError,
     is_assertion,
@@ -71,6 +72,7 @@ class Client:
         self.named: dict[int, str] = {}  # handles that the tests read from the module, by number
         self.failed: BaseException | None = None  # an assertion in a function that it called
         self.lost: SolutionLost | None = None
+        self.unsupported = ""  # what this test has tried that two sandboxes do not allow
         self.patches: Patches | None = None
         self.solution = self.references.handle(0, "module", "")
 
@@ -128,6 +130,8 @@ class Client:
         except UnsupportedError as error:
             if message[0] == "call" and part(message[1], NUMBER) in self.named:
                 raise
+            if message[0] == "call":
+                self.unsupported = str(error)
             raise TypeError(str(error)) from None  # a right answer might accept the operand
         self.write(line)
 
@@ -160,6 +164,8 @@ class Client:
         except BaseException as error:
             if is_assertion(error) and not is_remote(error):
                 self.failed = self.failed or error  # the solution cannot swallow it
+            elif isinstance(error, ClosedObjectError):
+                self.unsupported = str(error)
             line = self.codec.to_line(["raise", error])
         self.write(line)
 

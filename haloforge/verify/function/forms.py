@@ -1,124 +1,129 @@
-"""Runs function tests in all their forms: asserts, functions, `check(candidate)`, test classes."""
+"""Runs a file of Python tests as its own runners would.
+
+pytest and unittest import the file and run the tests that it defines. `python tests.py` runs its
+statements, including those under `if __name__ == "__main__"`. If these two differ, the file is run
+once in each way, each time with a new process of the solution.
+"""
 
 from __future__ import annotations
 
 import ast
+import os
+import re
 import sys
 from collections.abc import Callable, Iterator
-from functools import partial
+from importlib import import_module
 from types import CoroutineType, ModuleType
 from typing import TYPE_CHECKING, Any
 
+from haloforge.verify.function.collection import Collection, Test, count_named
 from haloforge.verify.function.patches import Patches, module_named
-from haloforge.verify.function.reading import TESTS
+from haloforge.verify.function.reading import GIVEN, PYTEST, TESTS
 from haloforge.verify.function.references import is_remote
+from haloforge.verify.function.unittest_tests import disarm, listen, run_cases
 
 if TYPE_CHECKING:
     from haloforge.verify.function.tester import Tester
 
+STARTS_RUNNER = re.compile(r"(?:sys\.exit\(|raise SystemExit\()?(?:unittest|pytest)\.main\(")
 
-def run_functions(tester: Tester) -> None:
-    """Runs all tests of the file, in one namespace, and reports each."""
-    tree = tester.client.reading.tree
+
+def run_tests(tester: Tester) -> None:
+    """Runs the file's statements, then the tests that they have defined, and reports each."""
+    tree, source = tester.client.reading.tree, tester.client.reading.source
     asserts = sum(isinstance(node, ast.Assert) for node in tree.body)
-    functions = tests_among(tree.body)
-    classes = {n.name: tests_among(n.body, 1) for n in tree.body if isinstance(n, ast.ClassDef)}
-    methods = sum(map(len, classes.values()))
-    check = has_check(tree, tester.entry_point)
-    tester.report(total=asserts + check + len(functions) + methods or 1)
+    check = tester.implicit and has_check(tree, tester.entry_point)
+    tester.report(total=asserts + check + count_named(tree.body) or 1)
     if not tester.start():
         return
-    # Where there are tests to call, `if __name__ == "__main__"` must not run them too.
-    module = ModuleType("tests" if functions or methods else "__main__")
-    names = vars(module)
-    names["__file__"] = TESTS
-    sys.modules["tests"] = sys.modules[module.__name__] = module
-    fill(tester, names)
-    disarm(tester.client.reading.source)
+    # Without tests to collect, the file is nothing but a script.
+    imported = re.search(r"\bdef\s+test|TestCase", source) is not None
+    module = new_module(tester, "tests" if imported else "__main__")
+    disarm(source, ("unittest", "pytest"))
+    if not run_statements(tester, vars(module)):
+        return
+    run_collected(tester, module, check)
+    if imported and any(map(is_main_block, tree.body)):
+        tester.report(script=True)
+    elif not tester.recorded:
+        tester.expect(1)
+        tester.record("tests", None)
+
+
+def run_script(tester: Tester) -> None:
+    """Runs the file as `python tests.py` does. Only a failure is reported, since the tests have
+    been counted already."""
+    if tester.start():
+        module = new_module(tester, "__main__")
+        disarm(tester.client.reading.source, ("pytest",))
+        run_statements(tester, vars(module), counted=False)
+
+
+def new_module(tester: Tester, name: str) -> ModuleType:
+    """The module in which the tests run, with the names that they use but do not define."""
+    module = ModuleType(name)
+    module.__file__ = os.path.abspath(TESTS)
+    sys.modules["tests"] = sys.modules["__main__"] = module
+    sys.argv = [TESTS]
+    if tester.implicit:
+        fill(tester, vars(module))
+    listen(tester.client.reading.source)
     tester.client.patches = Patches(tester.client)
-    for node, code in statements(tree):
-        is_test = isinstance(node, ast.Assert)
+    if tester.given:
+        error = attempt(exec, compile(tester.given, GIVEN, "exec"), vars(module))
+        if error is not None:
+            tester.record("the prompt's helpers", error)
+    return module
+
+
+def run_statements(tester: Tester, names: dict[str, Any], counted: bool = True) -> bool:
+    """Runs the top-level statements, of which each `assert` is a test if they are `counted`.
+    Returns whether more tests can be run."""
+    for node, code in statements(tester.client.reading.tree):
+        is_test = counted and isinstance(node, ast.Assert)
         error = attempt(exec, code, names)
         if isinstance(error, SystemExit) and not (error.code or is_remote(error)):
             break  # the normal end of a script
         if is_test or error is not None:
             tester.record(f"line {node.lineno}", error)
         if tester.client.lost or (error is not None and not is_test):
-            return  # the rest may depend on this statement
-    tests: list[tuple[str, Callable[[], Any]]] = [(name, names[name]) for name in functions]
-    if check:
+            return False  # the rest may depend on this statement
+    return True
+
+
+def run_collected(tester: Tester, module: ModuleType, check: bool) -> None:
+    """Runs all tests that the module has, and with `check` its `check(candidate)`."""
+    names = vars(module)
+    found = Collection(names, tester.client.reading.tree)
+    if found.needs_pytest and not os.path.exists(PYTEST):
+        tester.report(needs_pytest=True)
+        os._exit(0)
+    tests: list[Test] = [*([] if found.needs_pytest else found.functions), *found.others]
+    if check and not found.is_helper("check", names.get("check"), given=1):
         tests.insert(0, ("check", lambda: names["check"](candidate(tester))))
-    cases = []
-    for name in filter(classes.get, classes):
-        if hasattr(names[name], "assertEqual"):
-            cases.append(names[name])
-        else:
-            tests += [(f"{name}.{m}", partial(call_method, names[name], m)) for m in classes[name]]
+    tester.expect(len(tests))
     for name, test in tests:
-        tester.record(name, attempt(test))
+        error = attempt(test)
+        if error and type(error).__module__ == "unittest.case":  # the tests' own SkipTest
+            tester.skip(name)
+        else:
+            tester.record(name, error)
         if tester.client.lost:
             return
-    if cases:
-        run_cases(tester, cases, asserts + len(tests))
-    elif asserts + len(tests) == 0:
-        tester.record("tests", None)
+    if found.needs_pytest:
+        import_module("pytest_tests").run(tester, found)
+    if found.has_cases and (not found.needs_pytest or "load_tests" in names):
+        run_cases(tester, module)
 
 
-def run_cases(tester: Tester, classes: list[Any], others: int) -> None:
-    """Runs unittest classes. `others` is the number of all other tests."""
-    import unittest  # imported by the tests already
-
-    suite = unittest.TestSuite(map(unittest.defaultTestLoader.loadTestsFromTestCase, classes))
-    tester.report(total=others + suite.countTestCases())
-
-    class Result(unittest.TestResult):
-        """Counts skipped tests and expected failures as failed."""
-
-        reason: BaseException | None = None
-
-        def stopTest(self, test: Any) -> None:  # noqa: N802
-            reason, self.reason = self.reason, None
-            tester.record(test.id().partition(".")[2], reason)
-            if tester.client.lost:
-                self.stop()
-
-        def addError(self, test: Any, error: Any) -> None:  # noqa: N802
-            self.reason = self.reason or error[1]
-            if not isinstance(test, unittest.TestCase):  # a fixture of a class or of all
-                self.stopTest(test)
-
-        addFailure = addExpectedFailure = addError  # type: ignore[assignment]  # noqa: N815
-
-        def addSubTest(self, test: Any, part: Any, error: Any) -> None:  # noqa: N802
-            if error:
-                self.addError(test, error)
-
-        def addSkip(self, test: Any, reason: str) -> None:  # noqa: N802
-            self.reason = AssertionError(f"it was skipped: {reason}")
-
-        def addUnexpectedSuccess(self, test: Any) -> None:  # noqa: N802
-            self.reason = AssertionError("it passed, but was expected to fail")
-
-    suite.run(Result())
-
-
-def is_for_pytest(tree: ast.Module) -> bool:
-    """Whether the file imports pytest, and all its tests are functions or methods."""
-    imported = [name for node in tree.body if isinstance(node, ast.Import) for name in node.names]
-    among = any(tests_among([node, *getattr(node, "body", [])], 1) for node in tree.body)
-    alone = among and not any(isinstance(node, ast.Assert) for node in tree.body)
-    return alone and "pytest" in {alias.name for alias in imported}
-
-
-def tests_among(body: list[ast.stmt], given: int = 0) -> list[str]:
-    """Functions named like tests that `given` arguments are enough for, or that are decorated."""
-    functions = (node for node in body if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)))
-    return [
-        node.name
-        for node in functions
-        if node.name == "test" or node.name.startswith("test" if given else "test_")
-        if len(node.args.args) - len(node.args.defaults) <= given or node.decorator_list
-    ]
+def is_main_block(node: ast.stmt) -> bool:
+    """Whether a statement does more under `__name__ == "__main__"` than to start a runner."""
+    asked = node.test if isinstance(node, ast.If) else node
+    if not any(getattr(part, "id", "") == "__name__" for part in ast.walk(asked)):
+        return False
+    return not isinstance(node, ast.If) or not all(
+        isinstance(each, ast.Import) or STARTS_RUNNER.match(ast.unparse(each)) for each in node.body
+    )
 
 
 def has_check(tree: ast.Module, entry_point: str) -> bool:
@@ -141,7 +146,8 @@ def fill(tester: Tester, namespace: dict[str, Any]) -> None:
     test that uses `math.isclose` must not get the solution's `math`."""
     dotted = {
         node.value.id
-        for node in ast.walk(tester.client.reading.tree)
+        for tree in (tester.client.reading.tree, ast.parse(tester.given))
+        for node in ast.walk(tree)
         if isinstance(node, ast.Attribute) and isinstance(node.value, ast.Name)
     }
     for name in tester.names:
@@ -155,14 +161,6 @@ def fill(tester: Tester, namespace: dict[str, Any]) -> None:
             tester.missing.add(name)
 
 
-def disarm(source: str) -> None:
-    """Makes `unittest.main()` and `pytest.main()` do nothing: the tests are run here."""
-    for name in ("unittest", "pytest"):
-        module: Any = module_named(name) if name in source and "main(" in source else None
-        if module:
-            module.main = lambda *_, **__: None
-
-
 def statements(tree: ast.Module) -> Iterator[tuple[ast.stmt, Any]]:
     """Each statement with its code, compiled with the file's `from __future__` imports."""
     futures: list[ast.stmt] = []
@@ -171,21 +169,6 @@ def statements(tree: ast.Module) -> Iterator[tuple[ast.stmt, Any]]:
             futures.append(node)
         part = ast.Module([*futures, node], [])
         yield node, compile(part, TESTS, "exec", dont_inherit=True)
-
-
-def call_method(kind: Any, name: str) -> Any:
-    """Calls a test method as pytest does: on a new instance, between set-up and tear-down."""
-    test = kind()
-
-    def fixture(name: str) -> None:
-        if method := getattr(test, name, None):
-            method(*[None] * (method.__code__.co_argcount - 1))  # it may take the test function
-
-    fixture("setup_method")
-    try:
-        return getattr(test, name)()
-    finally:
-        fixture("teardown_method")
 
 
 def attempt(action: Callable[..., Any], *operands: Any) -> BaseException | None:

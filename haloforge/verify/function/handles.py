@@ -13,6 +13,7 @@ among its bases. It has the same names, and looks each up in the solution for th
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Generator
 from types import CoroutineType, GeneratorType, MethodType
 from typing import TYPE_CHECKING, Any
@@ -34,7 +35,7 @@ if TYPE_CHECKING:
 SPECIAL_DATA = {"__name__", "__qualname__", "__annotations__", "__wrapped__", "__all__"}
 # Attributes of the proxies themselves; with a space, they are no names of the solution.
 CLIENT, NUMBER, MAKER, PREFETCH = " client", " number", " maker", " prefetch"
-ORIGIN, ABSTRACT = " origin", " abstract"
+ORIGIN, ABSTRACT, LIBRARY = " origin", " abstract", " library"
 
 
 def _forward(operation: str) -> Any:
@@ -141,6 +142,8 @@ def _operator(special: str) -> Any:
             return part(self, CLIENT).operate(special, self, operands)
         if isinstance(self, PlainHandle) and special not in IN_PLACE:
             return perform(special, ask(self, "plain"), *operands)
+        if isinstance(self, LibraryHandle):
+            note_unsupported(self)
         return NotImplemented
 
     return operate
@@ -152,6 +155,24 @@ for _special in SPECIAL - vars(Handle).keys() - {"__next__"}:
 
 class PlainHandle(Handle):
     """Of an object whose class derives from a known type."""
+
+
+class LibraryHandle(Handle):
+    """Of an object of a library, such as a DataFrame. Tests can call its methods, but a check of
+    its type or an operator fails for a right answer too."""
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:  # `isinstance` reads this if the type itself does not match
+        if not sys._getframe(1).f_globals.get("__name__", "").startswith("haloforge."):
+            note_unsupported(self)
+        return type(self)
+
+
+def note_unsupported(handle: LibraryHandle) -> None:
+    """Excuses a failure of this test. The solution names the library, so the tests must agree."""
+    client, library = part(handle, CLIENT), part(handle, LIBRARY)
+    if client.reading.expects(library):
+        client.unsupported = f"a {type(handle).__name__} of {library} cannot be passed to the tests"
 
 
 class FunctionHandle(Handle):
@@ -197,6 +218,7 @@ KINDS = {
     "generator": GeneratorHandle,
     "": Handle,
     "plain": PlainHandle,
+    "library": LibraryHandle,
     "function": FunctionHandle,
     "awaitable": CoroutineHandle,
     "stepwise": StepHandle,
@@ -207,7 +229,11 @@ _types: dict[tuple[type, str], Any] = {}
 
 def stand_in(client: Client, number: int, name: str, trait: str) -> Handle:
     """A new handle, whose type has the name of the object's own."""
-    return _bound(client, number, object.__new__(_type(KINDS[trait], name)))
+    trait, _, library = trait.partition(" ")
+    handle = _bound(client, number, object.__new__(_type(KINDS[trait], name)))
+    if trait == "library":
+        object.__setattr__(handle, LIBRARY, library[:50])
+    return handle
 
 
 def own_value(client: Client, number: int, name: str, value: Any) -> Own:

@@ -1,13 +1,17 @@
-"""Runs a pytest file in the tests' sandbox, and reports how each test ended."""
+"""Runs tests with pytest in the tests' sandbox, and reports how each test ended."""
 
 from __future__ import annotations
 
+import inspect
 import os
+import traceback
 from typing import TYPE_CHECKING, Any
 
 import pytest
+from _pytest.config import main  # `pytest.main` is disarmed for the tests
 
 if TYPE_CHECKING:
+    from haloforge.verify.function.collection import Collection
     from haloforge.verify.function.tester import Tester
 
 OPTIONS = "-c /dev/null --rootdir=. --confcutdir=. --assert=plain --capture=no"
@@ -17,56 +21,95 @@ NEEDLESS = ("cacheprovider", "terminal", "faulthandler", "junitxml", "pastebin",
 class Recorder:
     """A pytest plugin: a test has passed if its set-up, call and tear-down have."""
 
-    def __init__(self, tester: Tester) -> None:
-        self.tester = tester
-        self.reasons: dict[str, BaseException] = {}
-        self.failed: set[str] = set()
+    def __init__(self, tester: Tester, found: Collection) -> None:
+        self.tester, self.found = tester, found
+        self.reason: BaseException | None = None
+        self.unrunnable: BaseException | None = None
+        self.reports: list[pytest.TestReport] = []
         self.broken: BaseException | None = None
         self.recorded = 0
 
-    def record(self, session: pytest.Session, name: str, error: BaseException | None) -> None:
+    def record(self, session: pytest.Session, name: str) -> None:
         self.recorded += 1
         try:
-            self.tester.record(name, error)
+            if self.unrunnable:
+                self.tester.refuse(name, self.unrunnable)
+            elif any(report.failed for report in self.reports) or not self.reports:
+                strict = AssertionError("it passed, but was expected to fail")
+                self.tester.record(name, self.reason or strict)
+            elif any(report.passed and report.when == "call" for report in self.reports):
+                self.tester.record(name, None)
+            else:
+                self.tester.skip(name)
         except Exception as broken:  # raised by `run`, not reported by pytest
             self.broken = broken
+        self.reason, self.reports = None, []
         if self.broken or self.tester.client.lost:
             session.shouldstop = "no other test can run"
 
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_pycollect_makeitem(self, collector: Any, name: str, obj: Any) -> list[Any] | None:
+        """Leaves out the solution's functions and the file's helpers, whatever their names."""
+        if type(obj).__module__ == "solution":
+            return []
+        given = int(isinstance(collector, pytest.Class))
+        return [] if name.startswith("test") and self.found.is_helper(name, obj, given) else None
+
     def pytest_collection_finish(self, session: pytest.Session) -> None:
-        self.tester.report(total=len(session.items))
+        self.tester.expect(len(session.items))
 
     def pytest_exception_interact(self, node: Any, call: Any, report: Any) -> None:
         if isinstance(report, pytest.CollectReport):
-            error = call.excinfo.value
-            self.record(node.session, node.nodeid, error.__cause__ or error)
+            self.note(call.excinfo.value.__cause__ or call.excinfo.value, before_call=True)
+            self.record(node.session, node.nodeid)
 
-    def pytest_runtest_makereport(self, item: pytest.Item, call: Any) -> None:
-        if call.excinfo is not None:
-            self.reasons.setdefault(item.nodeid, call.excinfo.value)
+    def pytest_runtest_makereport(self, call: Any) -> None:
+        error = call.excinfo and call.excinfo.value
+        if isinstance(error, pytest.skip.Exception):
+            if str(error).startswith("could not import"):  # by `importorskip`
+                self.unrunnable = error
+        elif error and not isinstance(error, pytest.xfail.Exception):
+            self.note(error, before_call=call.when == "setup")
+
+    def note(self, error: BaseException, before_call: bool) -> None:
+        """If pytest fails by itself before a test starts, the solution is not to blame."""
+        self.reason = self.reason or error
+        files = {frame.f_code.co_filename for frame, _ in traceback.walk_tb(error.__traceback__)}
+        if isinstance(error, pytest.FixtureLookupError):
+            self.unrunnable = LookupError(f"there is no fixture '{error.argname}'")
+        elif before_call and files.isdisjoint({"tests.py", "<stdin>"}):
+            self.unrunnable = error
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_pyfunc_call(self, pyfuncitem: Any) -> bool | None:
+        """Runs an asynchronous test, as the plugin pytest-asyncio does."""
+        if not inspect.iscoroutinefunction(pyfuncitem.obj):
+            return None
+        import asyncio  # rare, and slow to load
+
+        names = pyfuncitem._fixtureinfo.argnames
+        asyncio.run(pyfuncitem.obj(**{name: pyfuncitem.funcargs[name] for name in names}))
+        return True
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_protocol(self, item: pytest.Item) -> Any:
         result = yield
-        error = self.reasons.get(item.nodeid)
-        if error is None and item.nodeid in self.failed:
-            error = AssertionError("it passed, but was expected to fail")
-        self.record(item.session, item.name, error)
+        self.record(item.session, item.name)
         return result
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
-        if report.outcome != "passed":
-            self.failed.add(report.nodeid)
+        self.reports.append(report)
 
 
-def run(tester: Tester) -> None:
-    """Runs tests.py. Raises BrokenTestsError if the tests are at fault."""
+def run(tester: Tester, found: Collection) -> None:
+    """Runs the tests of the module `tests`, which is imported already. Raises BrokenTestsError if
+    they are at fault."""
     os.environ["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
-    recorder = Recorder(tester)
+    recorder = Recorder(tester, found)
     options = [part for name in NEEDLESS for part in ("-p", f"no:{name}")]
-    code = pytest.main([*OPTIONS.split(), *options, "tests.py"], plugins=[recorder])
+    code = main([*OPTIONS.split(), *options, "tests.py"], plugins=[recorder])
     if recorder.broken:
         raise recorder.broken
-    if not recorder.recorded:
+    if not recorder.recorded and code != pytest.ExitCode.NO_TESTS_COLLECTED:
         name = pytest.ExitCode(code).name.lower().replace("_", " ")
-        tester.record("pytest", RuntimeError(f"pytest ended with {name}"))
+        tester.refuse("pytest", RuntimeError(f"it ended with {name}"))

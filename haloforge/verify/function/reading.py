@@ -6,11 +6,13 @@ import ast
 import builtins
 import re
 import symtable
+import sys
+import traceback
 from functools import cached_property
 from importlib import import_module
 from typing import Any
 
-TESTS = "tests.py"
+TESTS, GIVEN, PYTEST = "tests.py", "given.py", "pytest.zip"  # the files in the tests' sandbox
 # Attributes of plain data, which most functions return.
 PLAIN = {name for kind in (str, bytes, list, dict, set, float, int) for name in dir(kind)}
 STARRED = re.compile(
@@ -18,6 +20,7 @@ STARRED = re.compile(
     r"|itertools|math|operator|random|re|statistics|string|time|typing)[ \t]+import[ \t]+\*",
     re.MULTILINE,
 )
+NAMED_IMPORT = re.compile(r"\b(?:import (?:solution|main)\b|from (?:solution|main) import [^*])")
 KEEPING = {"abs", "max", "min", "next", "round", "sorted", "sum"}  # their result may be an argument
 
 
@@ -39,6 +42,18 @@ class Reading:
         """Whether the tests use the callable of this name as a class."""
         return bool(name) and name in self.classes
 
+    def expects(self, library: str) -> bool:
+        """Whether the tests may expect an object of that library: they import it, or it is not in
+        the standard library and they read attributes that plain data lacks."""
+        if re.search(rf"^\s*(?:import|from)\b.*\b{re.escape(library)}\b", self.source, re.M):
+            return library not in ("unittest", "pytest", "typing")
+        modules = {n.asname or n.name for n in ast.walk(self.tree) if isinstance(n, ast.alias)}
+        return library not in getattr(sys, "stdlib_module_names", ()) and any(
+            node.attr not in PLAIN and getattr(node.value, "id", "") not in {"self", *modules}
+            for node in ast.walk(self.tree)
+            if isinstance(node, ast.Attribute)
+        )
+
     def may_swallow(self, error: BaseException | None) -> bool:
         """Whether the solution's context manager may swallow an error that a test raised in `with`:
         only if the block uses nothing but builtins, as in `with f(): 1 / 0`. Another error may come
@@ -56,6 +71,15 @@ class Reading:
         parts = (part for statement in block for part in ast.walk(statement))
         names = {part.id for part in parts if isinstance(part, ast.Name)}
         return bool(block) and names <= vars(builtins).keys()
+
+
+def lines_of(error: BaseException) -> list[str]:
+    """The lines of the tests in an exception's traceback."""
+    return [
+        f" (line {frame.lineno}: {frame.line})"
+        for frame in traceback.extract_tb(error.__traceback__)
+        if frame.filename.rpartition("/")[2] == TESTS
+    ]
 
 
 def classes_in(tree: ast.Module) -> set[str]:
@@ -150,8 +174,13 @@ def free_names(source: str, entry_point: str) -> list[str]:
         given |= set(getattr(module, "__all__", dir(module)))
     named = {entry_point.partition("(")[0]} - {""}
     free = (used - own - given) | named
-    if free or own:
+    if free or "check" in own or NAMED_IMPORT.search(source):
         return sorted(free)
-    compared = [node.left for node in ast.walk(ast.parse(source)) if isinstance(node, ast.Compare)]
+    compared: list[ast.expr] = []
+    for node in ast.walk(ast.parse(source)):
+        if isinstance(node, ast.Compare):
+            compared.append(node.left)
+        elif isinstance(node, ast.Call) and getattr(node.func, "attr", "").startswith("assert"):
+            compared += node.args[:1]
     called = [each.func for each in compared if isinstance(each, ast.Call)]
-    return sorted({function.id for function in called if isinstance(function, ast.Name)})
+    return sorted({function.id for function in called if isinstance(function, ast.Name)} - own)

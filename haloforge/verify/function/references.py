@@ -45,6 +45,10 @@ class UnsupportedError(Exception):
     """The tests do what is not possible across two sandboxes, which is their fault."""
 
 
+class ClosedObjectError(AttributeError):
+    """The solution reads an attribute of a library's object, such as a database connection."""
+
+
 class RemoteError(Exception):
     """Replaces an exception of the solution that the tests must not get by its own type."""
 
@@ -240,7 +244,10 @@ def check_readable(target: Any, name: str) -> str:
     hidden = "__" if isinstance(target, Heir) else "_"
     allowed = is_open(target) and not name.startswith(hidden) and not records_calls(target, name)
     if not allowed and name not in FUNCTION_DATA:
-        raise AttributeError(f"the solution cannot read '{name}' of a {type(target).__name__}")
+        of_library = type(target).__module__ not in ("builtins", "functools", *OPEN)
+        usual = of_library and not name.startswith("_") and hasattr(target, name)
+        refusal = f"the solution cannot read '{name}' of a {type(target).__name__}"
+        raise (ClosedObjectError if usual else AttributeError)(refusal)
     return name
 
 

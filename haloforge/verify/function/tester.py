@@ -1,28 +1,26 @@
-"""Runs tests.py in the tests' sandbox. Arguments: JUDGE, ENTRY_POINT, CPU_S, REPLY_BYTES.
+"""Runs tests.py in the tests' sandbox. Arguments: JUDGE, ENTRY_POINT, CPU_S, REPLY_BYTES, and
+`script` to run the file as `python tests.py` does.
 
 The report on standard output has one JSON object per line: `{"total": n}`; `{"compiled": ...,
 "diagnostics": [...], "compile_ms": ...}`; `{"used": true}` once the solution may have influenced
 the tests; `{"test": name, "outcome": ..., "reason": ...}` for each test; at last `{"end": true,
-"answered": ..., "alive": ...}`, or `{"broken": reason}` if the tests are at fault. What the tests
-print goes to standard error.
+"answered": ..., "alive": ...}`, or `{"broken": reason}` if the tests are at fault. The file must be
+run again after `{"needs_pytest": true}`, with pytest, and after `{"script": true}`, as a script.
+What the tests print goes to standard error.
 """
 
 from __future__ import annotations
 
-import builtins
-import importlib
 import json
 import os
 import resource
 import signal
 import sys
-import traceback
-from typing import Any
+from typing import Any, NoReturn
 
 from haloforge.verify.function.client import Client, Solution, SolutionLost
-from haloforge.verify.function.forms import fill, is_for_pytest, run_functions
-from haloforge.verify.function.patches import Patches
-from haloforge.verify.function.reading import TESTS, free_names
+from haloforge.verify.function.forms import run_script, run_tests
+from haloforge.verify.function.reading import GIVEN, PYTEST, TESTS, free_names, lines_of
 from haloforge.verify.function.references import UnsupportedError, is_remote
 
 REQUESTS, REPLIES = 3, 4
@@ -36,12 +34,17 @@ class BrokenTestsError(Exception):
 class Tester:
     """Tests one solution, and writes the report."""
 
-    def __init__(self, source: str, entry_point: str, reply_bytes: int) -> None:
+    def __init__(self, source: str, entry_point: str, reply_bytes: int, given: str = "") -> None:
         self.entry_point = entry_point
+        self.given = given
+        """Helpers that the tests take from the problem, not from the solution."""
+        self.implicit = True
+        """Whether the tests may use the solution's names without importing them."""
+        self.recorded = 0
         self.output = os.dup(1)
         os.dup2(2, 1)
         self.client = Client(REPLIES, REQUESTS, source, lambda: self.report(used=True), reply_bytes)
-        self.names = free_names(source, entry_point)
+        self.names = free_names(f"{source}\n{given}", entry_point)
         self.modules = {"solution", "main"}
         self.missing: set[str] = set()
 
@@ -64,14 +67,37 @@ class Tester:
             sys.modules[name] = Solution(name, self.client, self.names)
         return True
 
+    def expect(self, more: int) -> None:
+        """Reports the number of tests, of which `more` are still to be run."""
+        self.report(total=self.recorded + more)
+
     def record(self, name: str, error: BaseException | None) -> None:
         """Reports how a test ended. Raises BrokenTestsError if the tests are at fault."""
+        self.recorded += 1
+        unsupported, self.client.unsupported = self.client.unsupported, ""
         if self.client.lost:
             self.record_crash(name, self.client.lost)
         elif error is None:
             self.report(test=name, outcome="passed", reason="")
+        elif unsupported:
+            self.report(test=name, outcome="problem_error", reason=unsupported)
+        elif outcome := self.outcome(error):
+            self.report(test=name, outcome=outcome, reason=reason_of(error))
         else:
-            self.report(test=name, outcome=self.outcome(error), reason=reason_of(error))
+            self.refuse(name, error)
+
+    def skip(self, name: str) -> None:
+        """Reports a test that does not count, because the tests skip it or expect it to fail."""
+        if self.client.lost:
+            self.record(name, None)
+        else:
+            self.recorded += 1
+            self.report(skipped=name)
+
+    def refuse(self, name: str, error: BaseException) -> NoReturn:
+        """Raises BrokenTestsError for a test that cannot be run, whatever the solution does."""
+        where = "" if name.startswith("line ") else f"{name}: "  # the reason has the line
+        raise BrokenTestsError(f"{where}{reason_of(error)}")
 
     def record_crash(self, name: str, error: BaseException) -> None:
         """Reports an exception of the solution itself."""
@@ -79,19 +105,19 @@ class Tester:
         self.report(test=name, outcome=outcome, reason=reason_of(error))
 
     def outcome(self, error: BaseException) -> str:
-        """The outcome of a test that raised `error`. Once the tests have used the solution, a wrong
-        answer may be behind any error, so all count against it."""
+        """The outcome of a test that raised `error`; empty if the tests are at fault. Once they
+        have used the solution, a wrong answer may be behind any error, so all count against it."""
         if is_remote(error):
             return crash_outcome(error)
         if isinstance(error, ImportError) and error.name in self.modules:
             return "runtime_error"
         if isinstance(error, (ImportError, UnsupportedError)):
-            raise BrokenTestsError(reason_of(error))
+            return ""
+        if isinstance(error, TypeError) and not lines_of(error):  # nothing could call the test
+            return "" if "required positional argument" in str(error) else "wrong_answer"
         if isinstance(error, NameError) and any(f"'{n}'" in str(error) for n in self.missing):
             return "runtime_error"
-        if self.client.used or isinstance(error, AssertionError):
-            return "wrong_answer"
-        raise BrokenTestsError(reason_of(error))
+        return "wrong_answer" if self.client.used or isinstance(error, AssertionError) else ""
 
     def end(self) -> None:
         if not self.client.lost:
@@ -108,11 +134,7 @@ def crash_outcome(error: BaseException) -> str:
 
 def reason_of(error: BaseException) -> str:
     """The exception, with the last line of the tests in its traceback."""
-    lines = [
-        f" (line {frame.lineno}: {frame.line})"
-        for frame in traceback.extract_tb(error.__traceback__)
-        if frame.filename.endswith(TESTS)
-    ]
+    lines = lines_of(error)
     try:
         text = str(error)
     except Exception:
@@ -120,27 +142,24 @@ def reason_of(error: BaseException) -> str:
     return f"{type(error).__name__}: {text}".rstrip(": ")[:REASON] + "".join(lines[-1:])[:REASON]
 
 
+def read(path: str) -> str:
+    with open(path, encoding="utf-8") as file:
+        return file.read()
+
+
 def main() -> None:
-    judge, entry_point, cpu_s, reply_bytes = sys.argv[1:]
+    judge, entry_point, cpu_s, reply_bytes, *script = sys.argv[1:]
     # Waiting ends with the solution's deadline; this limits the work that its answers cause.
     resource.setrlimit(resource.RLIMIT_CPU, (int(cpu_s), int(cpu_s) + 1))
-    with open(TESTS, encoding="utf-8") as file:
-        tester = Tester(file.read(), entry_point, int(reply_bytes))
-    if os.path.exists("pytest.zip"):
-        sys.path.insert(0, "pytest.zip")
+    tester = Tester(read(TESTS), entry_point, int(reply_bytes), read(GIVEN))
+    if judge == "pytest":  # the entry point is then the name of the solution's module
+        tester.modules |= {entry_point} - {""}
+        tester.entry_point, tester.implicit = "", False
+    if os.path.exists(PYTEST):
+        sys.path[:0] = [PYTEST, ""]
     signal.signal(signal.SIGALRM, tester.client.late)
     try:
-        if judge == "pytest":
-            tester.modules |= {entry_point} - {""}
-        if judge == "pytest" or is_for_pytest(tester.client.reading.tree):
-            if tester.start():
-                if judge != "pytest":  # the tests use the solution without importing it
-                    fill(tester, vars(builtins))
-                sys.path.insert(0, "")
-                tester.client.patches = Patches(tester.client)
-                importlib.import_module("pytest_tests").run(tester)
-        else:
-            run_functions(tester)
+        (run_script if script else run_tests)(tester)
         tester.end()
     except SolutionLost as error:
         tester.record_crash("look-up", error)

@@ -16,10 +16,13 @@ from haloforge.verify.toolchains import PYTHON
 
 FLOAT_TOLERANCE = 1e-6
 LONGEST_NUMBER = 400  # characters; longer decimals must be equal as text
-# Numbers as programs print them: `007` and `1e3` are text, since printed exponents have a sign.
+# Numbers as programs print them: `007` and `1e3` are text. An exponent needs a sign, or a point
+# before it, as in Java's `5.0E7`.
 _WHOLE = r"(?:0|[1-9][0-9]*)"
 INTEGER = re.compile(rf"[+-]?{_WHOLE}".encode())
-DECIMAL = re.compile(rf"[+-]?(?:{_WHOLE}(?:\.[0-9]*)?|\.[0-9]+)(?:[eE][+-][0-9]+)?".encode())
+DECIMAL = re.compile(
+    rf"[+-]?(?:{_WHOLE}(?:[eE][+-][0-9]+)?|(?:{_WHOLE}\.[0-9]*|\.[0-9]+)(?:[eE][+-]?[0-9]+)?)".encode()
+)
 SPECIAL = re.compile(rb"(?i)[+-]?(?:nan|inf|infinity)")
 CHECKER_S = 10
 CHECKER_SCRIPT = """
@@ -48,7 +51,11 @@ for stdin, stdout, expected in json.load(sys.stdin):
 
 
 def same(
-    printed: bytes, expected: bytes, comparison: Comparison, float_tolerance: float | None = None
+    printed: bytes,
+    expected: bytes,
+    comparison: Comparison,
+    float_tolerance: float | None = None,
+    ignore_case: bool = False,
 ) -> bool:
     """Whether `printed` matches `expected`.
 
@@ -57,8 +64,10 @@ def same(
     within `float_tolerance` (1e-6), absolute or relative, whichever allows more. Against an
     expected integer the tolerance is absolute, and a printed integer must be equal: for 10^9,
     10^9 + 1 and 1.000000001e+09 are wrong, and 1000000000.0 is right. nan matches nan, an infinity
-    one of the same sign.
+    one of the same sign. With `ignore_case`, the case of ASCII letters does not matter.
     """
+    if ignore_case:
+        printed, expected = printed.lower(), expected.lower()
     if comparison == "exact":
         return printed == expected
     if comparison == "whitespace":

@@ -11,11 +11,13 @@ import re
 import secrets
 from dataclasses import replace
 
+from haloforge.errors import unrunnable
 from haloforge.languages import LANGUAGES
 from haloforge.schema import Outcome, Problem
 from haloforge.verify.extract import PLAIN_BUILD, Extracted
 from haloforge.verify.judges.compilation import compile_answer, run_command
 from haloforge.verify.judges.judgement import Judgement, failure, is_lasting
+from haloforge.verify.judges.needs import missing_library
 from haloforge.verify.limits import run_limits
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
@@ -32,16 +34,23 @@ def judge_program(
     sandbox: Sandbox,
     settings: VerifySettings,
 ) -> Judgement:
-    """Compile and run the answer and the problem's `test_code` as one program, and one test."""
+    """Compile and run the answer and the problem's `test_code` as one program, and one test.
+    Raises ProblemFaultError for tests of a form that cannot be run."""
     number = secrets.token_hex(16)
     language = LANGUAGES[toolchain.language]
     official = language.officially if answer.tag == PLAIN_BUILD else None
     with_tests = official or language.with_tests
     assert with_tests  # problems with this judge are only read for languages that have it
-    source = with_tests(answer.code, problem.test_code or "", number)
+    tests = problem.test_code or ""
+    source = with_tests(answer.code, tests, number)
+    harnessed = bool(language.for_harness and language.for_harness.search(language.masked(tests)))
+    if harnessed:
+        build = toolchain.compile[-1].replace(" -o ", f" {toolchain.harness[0]} -o ")
+        run = (*toolchain.run, toolchain.harness[1])
+        toolchain = replace(toolchain, compile=(*toolchain.compile[:-1], build), run=run)
     built = compile_answer(replace(answer, code=source), toolchain, sandbox, settings)
     if built.program is None:
-        return built.failed(tests_total=1)
+        return _lacking(built.diagnostics, tests) or built.failed(tests_total=1)
     command, limits = run_command(toolchain, run_limits(settings, problem.limits))
     command[1:1] = toolchain.assertions
     files = {toolchain.program: built.program}
@@ -49,9 +58,16 @@ def judge_program(
     outcome, reason = failure(result) or (Outcome.PASSED, "")
     output = result.stdout + result.stderr
     asserted = FAILED_TEST.search(output) and b"\npanic: " not in output
-    if outcome is Outcome.RUNTIME_ERROR and asserted:
+    ended = number.encode() in result.stdout
+    # Tests that run to their end may report a failure by their exit status alone.
+    reported = ended and result.exit_code is not None and not harnessed
+    if outcome is Outcome.RUNTIME_ERROR and (
+        lacking := _lacking(output.decode(errors="replace"), tests)
+    ):
+        return lacking
+    if outcome is Outcome.RUNTIME_ERROR and (asserted or reported):
         outcome = Outcome.WRONG_ANSWER
-    elif outcome is Outcome.PASSED and number.encode() not in result.stdout:
+    elif outcome is Outcome.PASSED and not ended:
         outcome, reason = Outcome.RUNTIME_ERROR, "ended before its tests did"
     return replace(
         built.judgement(),
@@ -63,3 +79,12 @@ def judge_program(
         run_ms=result.wall_ms,
         lasting=built.lasting and is_lasting(result, limits.wall_s),
     )
+
+
+def _lacking(output: str, tests: str) -> Judgement | None:
+    """The judgement if the tests import a library that is not installed. It is not raised, since an
+    answer can forge the message and must not end the judging of others."""
+    if library := missing_library(output, tests):
+        reason = unrunnable(f"they import {library}, which is not installed")
+        return Judgement(Outcome.PROBLEM_ERROR, diagnostics=reason, lasting=False)
+    return None

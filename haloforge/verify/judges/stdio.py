@@ -83,7 +83,7 @@ def _passed(
     if clean and problem.checker is not None:
         right = run_checker(problem.checker, clean, sandbox, settings)
     else:
-        how = problem.comparison, problem.float_tolerance
+        how = problem.comparison, problem.float_tolerance, problem.ignore_case
         right = [same(stdout, test.stdout.encode(), *how) for test, stdout in clean]
     results = iter(right)
     return [run.clean and next(results) for _, run in runs]

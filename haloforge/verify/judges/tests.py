@@ -19,15 +19,17 @@ from dataclasses import dataclass, field, replace
 from fcntl import F_SETPIPE_SZ, fcntl
 from pathlib import Path
 
-from haloforge.errors import AT_FAULT, InfraError, ProblemFaultError
+from haloforge.errors import AT_FAULT, InfraError, ProblemFaultError, unrunnable
 from haloforge.schema import Outcome, Problem
 from haloforge.verify.box import BUSY_FACTOR
 from haloforge.verify.extract import Extracted
 from haloforge.verify.function import candidate, tester
 from haloforge.verify.function.client import REPLY_BYTES
 from haloforge.verify.function.encoding import PIPE
-from haloforge.verify.function.reading import records_in
+from haloforge.verify.function.reading import GIVEN, PYTEST, TESTS, records_in
+from haloforge.verify.given import given_helpers
 from haloforge.verify.judges.judgement import Judgement, failure, is_lasting, last_words
+from haloforge.verify.judges.needs import shares_files
 from haloforge.verify.launcher import script
 from haloforge.verify.limits import BoxLimits, compile_limits, run_limits
 from haloforge.verify.process import RunResult
@@ -36,7 +38,7 @@ from haloforge.verify.settings import VerifySettings
 from haloforge.verify.toolchains import PYTHON, Toolchain
 
 PYTEST_TESTS = (Path(tester.__file__).parent / "pytest_tests.py").read_bytes()
-USES_PYTEST = re.compile(r"^\s*(?:import|from) pytest\b", re.M)
+USES_PYTEST = re.compile(r"\b(?:import|from)\b[^\n#]*\bpytest\b|(?<![\w.])pytest\.\w")
 TESTS_S = 1.0  # added to the solution's time, as it waits for the tests to start
 # What the tests may use on top of the solution's own limits.
 TESTS_CPU_S = 5
@@ -56,7 +58,7 @@ with zipfile.ZipFile("sources.zip") as sources, zipfile.ZipFile("pytest.zip", "w
 sys.stdout.buffer.write(open("pytest.zip", "rb").read())
 """
 BUNDLE_S = 60.0
-_made: list[bytes] = []
+_made: dict[str, bytes] = {}  # by interpreter
 
 
 @dataclass
@@ -72,14 +74,19 @@ class Report:
     alive: bool = False
     end: bool = False
     broken: str | None = None
+    needs_pytest: bool = False
+    script: bool = False
     passed: int = 0
+    skipped: int = 0
     failures: dict[Outcome, str] = field(default_factory=dict)
     """The first reason for each outcome."""
 
     def read(self, printed: bytes) -> "Report":
         for line in printed.split(b"\n")[:-1]:  # a kill may leave half a line at the end
             fields = json.loads(line)
-            if "test" in fields:
+            if fields.pop("skipped", None) is not None:
+                self.skipped += 1
+            elif "test" in fields:
                 outcome = Outcome(fields["outcome"])
                 self.passed += outcome is Outcome.PASSED
                 if outcome is not Outcome.PASSED:
@@ -87,6 +94,24 @@ class Report:
             for name in fields.keys() - {"test", "outcome", "reason"}:
                 setattr(self, name, fields[name])
         return self
+
+    @property
+    def counted(self) -> int:
+        """The number of tests that the file does not skip."""
+        return self.total - self.skipped
+
+    def then(self, script: "Report") -> "Report":
+        """This report with that of the file as a script, which is one more test if it fails or if
+        there is no other."""
+        alone = not self.total
+        return replace(
+            script,
+            total=self.total + (alone or bool(script.failures)),
+            passed=self.passed + (alone and not script.failures),
+            skipped=self.skipped,
+            used=self.used or script.used,
+            answered=self.answered or script.answered,
+        )
 
 
 def judge_tests(
@@ -103,16 +128,33 @@ def judge_tests(
     """
     program = answer.code.encode(errors="replace")
     limits = run_limits(settings, problem.limits)
-    solution, tests = _run(program, problem, sandbox, limits, settings)
-    report = Report().read(tests.stdout)
+    test_code = problem.test_code or ""
+    files = {TESTS: test_code.encode(), GIVEN: given_helpers(problem).encode()}
+
+    def run(*mode: str) -> tuple[Report, RunResult, RunResult]:
+        solution, tests = _run(program, files, problem, sandbox, limits, mode)
+        return Report().read(tests.stdout), solution, tests
+
+    report = Report(needs_pytest=True)
+    if not USES_PYTEST.search(test_code):
+        report, solution, tests = run()
+    if report.needs_pytest:
+        files |= {PYTEST: pytest_bundle(sandbox, settings), "pytest_tests.py": PYTEST_TESTS}
+        report, solution, tests = run()
+    if report.script and report.alive and not report.failures:
+        as_script, solution, tests = run("script")
+        report = report.then(as_script)
     failures = _failures(report, solution, tests)
+    if reason := _not_judged(failures, test_code, answer.code):
+        # This is not raised, since it is known only of this answer: others may pass.
+        return Judgement(Outcome.PROBLEM_ERROR, diagnostics=unrunnable(reason))
     return Judgement(
         next(iter(failures), Outcome.PASSED),
         compiled=report.compiled,
         warnings=report.compiled and bool(report.diagnostics),
         ran=report.alive and report.answered and not failures.keys() - {Outcome.WRONG_ANSWER},
         tests_passed=report.passed,
-        tests_total=report.total,
+        tests_total=report.counted,
         diagnostics="\n".join([*filter(None, failures.values()), *report.diagnostics]),
         compile_ms=report.compile_ms,
         run_ms=solution.wall_ms,
@@ -120,6 +162,14 @@ def judge_tests(
         and is_lasting(tests)
         and Outcome.TIMEOUT not in failures,
     )
+
+
+def _not_judged(failures: dict[Outcome, str], test_code: str, code: str) -> str:
+    """The failed test and its cause, if the two sandboxes may be to blame and not the answer."""
+    outcome, reason = next(iter(failures.items()), (Outcome.PASSED, ""))
+    if outcome in (Outcome.WRONG_ANSWER, Outcome.RUNTIME_ERROR) and shares_files(test_code, code):
+        return f"the tests and the solution do not see each other's files; {reason}"
+    return reason if outcome is Outcome.PROBLEM_ERROR else ""
 
 
 def _failures(report: Report, solution: RunResult, tests: RunResult) -> dict[Outcome, str]:
@@ -131,7 +181,8 @@ def _failures(report: Report, solution: RunResult, tests: RunResult) -> dict[Out
     if not report.compiled:
         reason = "" if report.diagnostics else f"compiling {last_words(solution)}"
         return {Outcome.COMPILE_ERROR: reason}
-    failures = dict(sorted(report.failures.items(), key=lambda i: i[0] is Outcome.WRONG_ANSWER))
+    rank = {Outcome.WRONG_ANSWER: 1, Outcome.PROBLEM_ERROR: 2}
+    failures = dict(sorted(report.failures.items(), key=lambda item: rank.get(item[0], 0)))
     died = failure(solution)
     if died and solution.killed:
         outcome, reason = died
@@ -148,20 +199,20 @@ def _failures(report: Report, solution: RunResult, tests: RunResult) -> dict[Out
         raise ProblemFaultError(f"{AT_FAULT}tests are at fault: none uses the solution")
     if not failures and not report.answered:
         return {Outcome.WRONG_ANSWER: "no test got an answer from it"}
-    if not failures and not (report.alive and report.passed == report.total > 0):
+    if not failures and not (report.alive and report.passed == report.counted > 0):
         return {Outcome.RUNTIME_ERROR: f"{report.passed} of {report.total} tests ran to their end"}
     return failures
 
 
 def _run(
-    program: bytes, problem: Problem, sandbox: Sandbox, limits: BoxLimits, settings: VerifySettings
+    program: bytes,
+    files: dict[str, bytes],
+    problem: Problem,
+    sandbox: Sandbox,
+    limits: BoxLimits,
+    mode: tuple[str, ...],
 ) -> tuple[RunResult, RunResult]:
     """Runs solution and tests side by side; when one ends, its pipes close and end the other."""
-    test_code = problem.test_code or ""
-    files = {"tests.py": test_code.encode()}
-    if problem.judge == "pytest" or USES_PYTEST.search(test_code):
-        files["pytest.zip"] = pytest_bundle(sandbox, settings)
-        files["pytest_tests.py"] = PYTEST_TESTS
     cpu_s = math.ceil(limits.wall_s) + TESTS_CPU_S
     reply_bytes = max(REPLY_BYTES, limits.output_kb << 10)
     limits = replace(
@@ -173,8 +224,9 @@ def _run(
         memory_mb=limits.memory_mb + TESTS_MEMORY_MB,
         output_kb=REPORT_KB,
     )
-    serve = script(candidate, records_in(test_code))
-    test = script(tester, problem.judge, problem.entry_point or "", str(cpu_s), str(reply_bytes))
+    serve = script(candidate, records_in(problem.test_code or ""))
+    arguments = problem.judge, problem.entry_point or "", str(cpu_s), str(reply_bytes)
+    test = script(tester, *arguments, *mode)
     with ExitStack() as sandboxes, ExitStack() as pipes:
 
         def pipe() -> tuple[int, int]:
@@ -207,14 +259,14 @@ def _run(
 
 def pytest_bundle(sandbox: Sandbox, settings: VerifySettings) -> bytes:
     """A zip to put on `sys.path`, built once per process in some seconds. Raises InfraError."""
-    if not _made:
+    if sandbox.places.python not in _made:
         limits = replace(compile_limits(settings), wall_s=BUNDLE_S, cpu_s=BUNDLE_S)
         command = (*PYTHON, "-c", BUNDLE_SCRIPT)
         result = sandbox.run(command, {"sources.zip": _sources()}, b"", limits)
         if not result.clean:
             raise InfraError(f"compiling pytest {last_words(result)}")
-        _made.append(result.stdout)
-    return _made[0]
+        _made[sandbox.places.python] = result.stdout
+    return _made[sandbox.places.python]
 
 
 def _sources() -> bytes:

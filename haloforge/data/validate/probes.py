@@ -1,0 +1,175 @@
+"""Probes and mutants: wrong programs that sound tests reject.
+
+A probe ignores its problem: it is empty, or gives the same result for every input. A mutant is the
+reference solution with one small change (DeMillo et al. 1978). Some mutants are still right, so a
+single one that passes proves nothing.
+"""
+
+import ast
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+
+from haloforge.languages import LANGUAGES
+from haloforge.schema import CODE_JUDGES, UNPARSED, Problem, digest
+from haloforge.tasks.visible import stored_calls
+from haloforge.verify.extract import names_called
+
+Program = tuple[str, str, str]
+"""A description, the language and the code."""
+MUTANTS = 8
+EMPTY = "a program with nothing in it"
+_EMPTY_PYTHON = "_ = None\n"  # a file with no statement would not even be run
+_Function = ast.FunctionDef | ast.AsyncFunctionDef
+_FUNCTION = re.compile(r"\b(?!(?:if|for|while|switch|catch|main)\b)\w+\s*\([^{};]{0,500}\{|=>\s*\{")
+_LITERAL = r"(-?\d+(?:\.\d+)?|true|false|\"[^\"\\\n]*\")"
+_EXPECTED = re.compile(rf"\bassert[^\n]*?\)\s*(?:===?|,)\s*\(?{_LITERAL}")
+_DEFAULTS = {"cpp": "{}", "rust": "Default::default()", "javascript": "undefined", "java": "null"}
+_CHANGES = {
+    " < ": " <= ",
+    " <= ": " < ",
+    " > ": " >= ",
+    " >= ": " > ",
+    "==": "!=",
+    "!=": "==",
+    " + ": " - ",
+    " - ": " + ",
+    " * ": " + ",
+    " // ": " * ",
+    " / ": " * ",
+    " % ": " * ",
+    "+=": "-=",
+    "-=": "+=",
+    "&&": "||",
+    "||": "&&",
+    " and ": " or ",
+    " or ": " and ",
+    "True": "False",
+    "False": "True",
+    "true": "false",
+    "false": "true",
+    "min": "max",
+    "max": "min",
+}
+_SITE = re.compile(
+    r"(?<![=!<>])[=!]=| [<>]=? | (?:[-+*/%]|//|and|or) |[-+]=|&&|\|\||\b(?:[Tt]rue|[Ff]alse)\b"
+    r"|\b(?:min|max)(?=\()|(?<![\w.])\d{1,4}(?![\w.])|(?<=[\w)\]])[-+](?=[\w(])"
+)
+_IDLE = re.compile(
+    r"__name__|^\s*\#|\breturn 0;\s*\}\s*\Z|\bsync_with_stdio|\btie\(|recursionlimit"
+)
+"""Lines that do not affect a result."""
+
+
+def probes(problem: Problem) -> Iterator[Program]:
+    """The empty program and the constant programs for a problem with tests."""
+    if problem.judge == "stdio":
+        # In Python for every language: only the output is judged.
+        first = problem.tests[0].stdout
+        if problem.checker or not first.strip():
+            yield EMPTY, "python", _EMPTY_PYTHON
+        code = f"import sys\nsys.stdout.buffer.write({first.encode()!r})\n"
+        yield "a program that prints what the first one expects", "python", code
+    elif problem.judge in CODE_JUDGES:
+        yield EMPTY, "python", _EMPTY_PYTHON
+        solution = problem.reference.get("python") or _outline(problem)
+        for value in _constants(problem.test_code or ""):
+            if (stub := _stub(solution, value)) is not None:
+                yield f"functions that return {ast.unparse(value):.40}", "python", stub
+    elif problem.judge == "program":
+        language = str(problem.language)
+        yield EMPTY, language, LANGUAGES[language].empty
+        yield from _stubs_with_braces(problem, language)
+
+
+def mutants(problem: Problem) -> Iterator[Program]:
+    """At most MUTANTS mutants of the problem's first reference; always the same ones."""
+    known = [name for name in problem.reference if name in LANGUAGES]
+    language = problem.language if problem.language in known else next(iter(known), None)
+    if language is None or problem.judge == "compile":
+        return
+    code = problem.reference[language]
+    bare = LANGUAGES[language].masked(code)
+    sites = sorted(_SITE.finditer(bare), key=lambda site: digest(problem.problem_id, site.start()))
+    made = 0
+    for site in sites:
+        start = bare.rfind("\n", 0, site.start()) + 1
+        line = bare[start:].partition("\n")[0]
+        if made == MUTANTS or _IDLE.search(line) or _IDLE.match(bare[start:].lstrip()):
+            continue
+        old = site[0]
+        new = str(int(old) + 1) if old.isdigit() else _CHANGES.get(old) or _CHANGES[f" {old} "][1]
+        what = f"`{new.strip()}` for `{old.strip()}` in line {bare.count(chr(10), 0, start) + 1}"
+        made += 1
+        yield what, language, code[: site.start()] + new + code[site.end() :]
+
+
+def _outline(problem: Problem) -> str:
+    """Empty definitions of what the tests call, for a problem without a reference."""
+    kind, _, method = (problem.entry_point or "").partition("().")
+    names = names_called(problem.test_code or "", kind or None, problem.judge) or ["solve"]
+    lines = [f"def {name}(*_, **__): pass" for name in names]
+    return "\n".join([*lines, f"class {kind}:\n def {method}(*_, **__): pass" if method else ""])
+
+
+def _constants(tests: str) -> list[ast.expr]:
+    """The values that probes return: None, True, False, and the first literal that a test expects,
+    for tests that all expect the same."""
+    values: list[ast.expr] = [ast.Constant(value) for value in (None, True, False)]
+    sides: list[ast.expr] = []
+    with suppress(*UNPARSED):
+        sides += [ast.parse(repr(call[1]), mode="eval").body for call in stored_calls(tests)[:1]]
+    for node in ast.walk(ast.parse(tests)):
+        if isinstance(node, ast.Assert) and isinstance(node.test, ast.Compare):
+            sides += [*node.test.comparators, node.test.left]
+        elif isinstance(node, ast.Call) and getattr(node.func, "attr", "").endswith("Equal"):
+            sides += node.args[:2]
+    for side in sides:
+        with suppress(*UNPARSED, TypeError):
+            ast.literal_eval(side)
+            return values if ast.unparse(side) in ("None", "True", "False") else [*values, side]
+    return values
+
+
+def _stubs_with_braces(problem: Problem, language: str) -> Iterator[Program]:
+    """The reference with each function returning a constant. If the types do not fit, it does not
+    compile, and so does not pass."""
+    code, definition = problem.reference.get(language, ""), LANGUAGES[language]
+    functions = definition.blocks(code, _FUNCTION)
+    expected = _EXPECTED.search(problem.test_code or "")
+    values = [_DEFAULTS.get(language, "0"), expected[1] if expected else "true"]
+    for value in values if functions else ():
+        stub = code
+        for head, end in reversed(functions):
+            body = "" if re.search(r"\bvoid\s+\Z", code[: head.start()]) else f"return {value};"
+            stub = f"{stub[: head.end()]} {body} }}{stub[end:]}"
+        yield f"functions that return {value:.40}", language, stub
+
+
+def _stub(solution: str, value: ast.expr) -> str | None:
+    """`solution` with every function returning `value`; None where it has no function."""
+    stubs = _Stubs(value)
+    try:
+        tree = stubs.visit(ast.parse(solution))
+        return ast.unparse(ast.fix_missing_locations(tree)) if stubs.any else None
+    except UNPARSED:
+        return None
+
+
+class _Stubs(ast.NodeTransformer):
+    def __init__(self, value: ast.expr) -> None:
+        self._value = value
+        self.any = False
+
+    def visit_FunctionDef(self, node: _Function) -> _Function:
+        self.any = True
+        # An `__init__` that returns a value would raise.
+        node.body = [ast.Pass()] if node.name == "__init__" else [ast.Return(self._value)]
+        return node
+
+    visit_AsyncFunctionDef = visit_FunctionDef  # noqa: N815, the name is Python's
+
+    def visit_Lambda(self, node: ast.Lambda) -> ast.Lambda:
+        self.any = True
+        node.body = self._value
+        return node

@@ -1,0 +1,172 @@
+"""Joins a JavaScript answer and its tests, so that every assertion is heard.
+
+Node exits with status 0 after a failed `console.assert`, and also if an assertion is never reached
+because the answer never settles its promise or never calls back. The tests are therefore rewritten
+to report these cases to a watcher, which prints the judge's number only if none has happened.
+"""
+
+import re
+from collections.abc import Iterator
+
+from haloforge.errors import ProblemFaultError, unrunnable
+
+WATCHER = """
+const $watch = (() => {
+  const write = require("node:fs").writeSync, uncalled = new Set(), called = new Set();
+  let failed = false, pending = 0, unheard = %(asserts)s, returned = false, drained = false;
+  const fail = (why) => { failed = true; write(2, `Assertion ${why}\\n`); };
+  process.once("beforeExit", () => { drained = true; });
+  process.on("exit", () => {
+    if (returned && drained && !pending) {
+      if (unheard || uncalled.size) fail("never reached: the answer did not call back");
+      if (!failed) write(1, "%(number)s\\n");
+    }
+    if (failed) process.exitCode = 1;
+  });
+  console.assert = (holds, ...words) => {
+    unheard = false;
+    if (!holds) fail(`failed ${words.map(String).join(" ")}`);
+  };
+  return {
+    heard(assert) { unheard = false; return assert; },
+    returned() { returned = true; },
+    ending(process) { write(1, "%(number)s\\n"); return process; },
+    finishes(body) { pending++; return body().finally(() => { pending--; }); },
+    expects(key, callback) {
+      if (!called.has(key)) uncalled.add(key);
+      const note = () => { called.add(key); uncalled.delete(key); };
+      return new Proxy(callback, { apply: (...call) => (note(), Reflect.apply(...call)) });
+    },
+  };
+})();
+"""
+_IMPORT = re.compile(
+    r"^[ \t]*import\s+(?:([\w$\s,*{}]{1,500}?)\s*from\s*)?(['\"][^'\"\n]+['\"]);?", re.M
+)
+_MUST_NOT_RUN = r"(?!(?:\.fail\s*\(|(?:\.ok)?\s*\(\s*false\s*[,)]))"
+_ASSERT = re.compile(rf"(?<![\w$.])(?<!function )assert{_MUST_NOT_RUN}(?=(?:\.\w+)*\s*\()")
+_CHECKS = re.compile(
+    rf"\bassert{_MUST_NOT_RUN}(?:\.\w+)*\s*\(|\b(?:deep|strict|deepStrict)Equal\s*\("
+    r"|\bif\b[^;]{0,300}\bthrow\b"
+)
+_CALL = re.compile(r"(?<![\w$])([\w$]+)\s*\(")
+_FUNCTION = re.compile(r"\s*(?:async\b\s*)?(?:function\b|[\w$]+\s*=>|(\())")
+_ASYNC = re.compile(r"\basync\b\s*(?:function\b\s*)?[\w$]*\s*")
+_BODY = re.compile(r"\s*(?:=>\s*)?(?:(\{)|((?:await\s+)?(?:console\.)?assert(?:\.\w+)*\s*)\()")
+_BLOCK, _ARROW = re.compile(r" *\{"), re.compile(r"\s*=>")
+_NEED_NOT_CALL = re.compile(
+    r"forEach|map|flatMap|filter|every|some|find\w*|reduce\w*|sort|catch|set(?:Timeout|Interval)"
+    r"|test|it|describe|suite|skip|todo|(?:before|after)(?:Each)?|if|while|for|switch|return|async"
+)
+"""Functions whose callback may rightly never run, or whose runner watches it, and keywords."""
+_GLOBALS = re.compile(r"(?<![\w$.])(describe|it|test|expect)\s*\((?!\))")
+Insertion = tuple[int, int, str]
+"""A position, the order among insertions at that position, and the text."""
+
+
+def with_tests(code: str, tests: str, number: str, tokens: re.Pattern[str]) -> str:
+    """The tests stand in a function, so that they may define the same names as the answer. Raises
+    ProblemFaultError for tests that need Jest or Mocha."""
+    code = _required(re.sub(r"^export\s+(?:default\s+)?", "", code, flags=re.M))
+    tests = _required(tests)
+    bare = tokens.sub(lambda match: re.sub(r"[^\n]", " ", match[0]), tests)
+    _refuse_globals(tests, bare)
+    closing = _closing(bare)
+    asserts = [m for m in _ASSERT.finditer(bare) if not _is_method(bare, m.end(), closing)]
+    insertions = [*_callbacks(bare, tests, closing), *_asynchronous(bare, closing)]
+    for match in asserts:
+        insertions += [(match.start(), 3, "$watch.heard("), (match.end(), 0, ")")]
+    for match in re.finditer(r"(?<![\w$.])process(?=\.exit\s*\()", bare):
+        insertions += [(match.start(), 3, "$watch.ending("), (match.end(), 0, ")")]
+    parts, done = [], 0
+    for position, _, text in sorted(insertions):
+        parts += [tests[done:position], text]
+        done = position
+    tests = "".join([*parts, tests[done:]])
+    watcher = WATCHER % {"number": number, "asserts": str(bool(asserts)).lower()}
+    awaits = "async " if re.search(r"\bawait\b", bare) else ""
+    return f"{code}\n;{watcher}({awaits}() => {{\n{tests}\n;$watch.returned();\n}})();\n"
+
+
+def _required(source: str) -> str:
+    """`source` with `require` in place of `import`, since one file cannot have both."""
+
+    def require(match: re.Match[str]) -> str:
+        default, named, rest = (match[1] or "").partition("{")
+        targets = re.findall(r"[\w$]+", re.sub(r"\*\s*as\b", "", default))
+        targets += [named + re.sub(r"\s+as\s+", ": ", rest)] if named else []
+        bound = [f"const {target} = require({match[2]});" for target in targets]
+        return " ".join(bound) or f"require({match[2]});"
+
+    return _IMPORT.sub(require, source)
+
+
+def _refuse_globals(tests: str, bare: str) -> None:
+    names = {match[1] for match in _GLOBALS.finditer(bare)}
+    for name in sorted(names):
+        defined = re.search(rf"\b(?:function|const|let|var)\s+(?:\{{[^}}]*\b)?{name}\b", bare)
+        titled = re.search(rf"(?<![\w$.]){name}\s*\(\s*['\"`][^\n]*(?:=>|function)", tests)
+        if not defined and (titled or (name == "expect" and re.search(r"\)\s*\.(?:to|not)", bare))):
+            raise ProblemFaultError(unrunnable(f"`{name}` needs Jest or Mocha; use node:test"))
+
+
+def _closing(bare: str) -> dict[int, int]:
+    """For each opening bracket, the position of the one that closes it."""
+    closing, opened = {}, []
+    for bracket in re.finditer(r"[][(){}]", bare):
+        if bracket[0] in "[({":
+            opened.append(bracket.start())
+        elif opened:
+            closing[opened.pop()] = bracket.start()
+    return closing
+
+
+def _is_method(bare: str, position: int, closing: dict[int, int]) -> bool:
+    """Whether the parentheses at `position` are the parameters of a definition."""
+    return position in closing and bool(_BLOCK.match(bare, closing[position] + 1))
+
+
+def _callbacks(bare: str, tests: str, closing: dict[int, int]) -> Iterator[Insertion]:
+    """Wraps arguments that are functions with assertions. Of several in one call, one must run."""
+    for call in _CALL.finditer(bare):
+        start = call.end() - 1
+        on_error = tests[start + 2 : start + 7] == "error"
+        if start not in closing or on_error or _NEED_NOT_CALL.fullmatch(call[1]):
+            continue
+        spans = [
+            span
+            for span in _arguments(bare, start, closing)
+            if _is_function(bare, span[0], closing) and _CHECKS.search(bare, *span)
+        ]
+        for begin, end in spans:
+            yield begin, 1, f"$watch.expects({start if len(spans) > 1 else '{}'}, "
+            yield end, 2, ")"
+
+
+def _arguments(bare: str, start: int, closing: dict[int, int]) -> Iterator[tuple[int, int]]:
+    begin = position = start + 1
+    while position < closing[start]:
+        if bare[position] == ",":
+            yield begin, position
+            begin = position + 1
+        position = closing.get(position, position) + 1
+    yield begin, closing[start]
+
+
+def _is_function(bare: str, position: int, closing: dict[int, int]) -> bool:
+    match = _FUNCTION.match(bare, position)
+    if match is None or not match[1]:
+        return match is not None
+    return bool(_ARROW.match(bare, closing.get(match.start(1), 0) + 1))
+
+
+def _asynchronous(bare: str, closing: dict[int, int]) -> Iterator[Insertion]:
+    """Wraps the bodies of asynchronous functions with assertions: each that begins must finish."""
+    for head in _ASYNC.finditer(bare):
+        body = _BODY.match(bare, closing[head.end()] + 1 if head.end() in closing else head.end())
+        if body is None or body.end() - 1 not in closing:
+            continue
+        begin, end = body.start(body.lastindex or 0), closing[body.end() - 1] + 1
+        if _CHECKS.search(bare, begin, end):
+            yield begin, 2, "{ return " * bool(body[1]) + "$watch.finishes(async () => "
+            yield end, 1, ")" + " }" * bool(body[1])

@@ -1,0 +1,144 @@
+"""Judges the completions of another trainer by the rows of its data set."""
+
+import re
+import warnings
+from collections.abc import Mapping, Sequence
+from typing import Any, NamedTuple
+
+from haloforge.api import JudgeSettings, problem_of, score
+from haloforge.data.adapters.cases import COLUMNS, judge_fields
+from haloforge.errors import InputError
+from haloforge.schema import UNSCORED, Outcome, Problem, Verdict
+from haloforge.tasks.samples import JUDGED
+from haloforge.verify.extract import Wanted, answer_of, extract
+from haloforge.verify.statements import names_of
+from haloforge.verify.trivial import does_nothing
+
+TEST_COLUMNS = (
+    *("test_list", "testcases", "unit_tests", "asserts", "assert_case", "verification_info"),
+    *("verifier_metadata", "reward_model", "reward_spec", "test", "ground_truth", "answer"),
+)
+"""Other names for `tests`, in the order in which they are tried."""
+_MAY_HOLD_OTHERS = {*TEST_COLUMNS[5:], "inputs", "outputs", "fn_name"}
+_SET_UP = ("test_imports", "test_setup_code")
+_ASSERTS = re.compile(r"\bassert|\bdef test|\bdef check\(")
+_warned: set[str] = set()
+
+
+class Judged(NamedTuple):
+    """A verdict, and whether the program only compiles because it does nothing."""
+
+    verdict: Verdict
+    trivial: bool
+
+    @property
+    def reward(self) -> float:
+        """The graduated reward, from 0 to 1."""
+        return 0.0 if self.trivial else self.verdict.reward
+
+    @property
+    def solved(self) -> bool:
+        """Whether the program passed its tests or, without tests, compiled and is not trivial."""
+        compiled = (Outcome.COMPILED, Outcome.COMPILED_WITH_WARNINGS)
+        return self.verdict.outcome in (Outcome.PASSED, *compiled) and not self.trivial
+
+    @property
+    def is_scored(self) -> bool:
+        return self.verdict.outcome not in UNSCORED
+
+
+def problem_in(row: Mapping[str, Any]) -> Problem:
+    """The problem in a row. Columns that affect no verdict are ignored. Raises InputError for tests
+    that cannot be read, and warns once if the row has none."""
+    filled = {name: value for name, value in row.items() if _is_filled(value)}
+    fields = {name: filled[name] for name in filled.keys() & JUDGED - {"date"}}
+    if "prefix" in fields:
+        fields.pop("prompt", None)
+    if not fields.keys() & {"tests", "test_code"}:
+        fields |= _tests_in(filled)
+    entry_point = fields.pop("entry_point", None)
+    problem = problem_of(fields, entry_point)
+    if problem.judge == "compile" and "judge" not in fields:
+        warn_once(
+            "a row has no tests, so its reward says only whether the program compiles; tests are "
+            f"read from 'tests', 'test_code', 'test_cases', {', '.join(map(repr, TEST_COLUMNS))}"
+        )
+    return problem
+
+
+def warn_once(message: str) -> None:
+    """Trainers reset the filters of `warnings`, which would then repeat it at each step."""
+    if message not in _warned:
+        _warned.add(message)
+        warnings.warn(f"haloforge: {message}", stacklevel=3)
+
+
+def judge(
+    completions: Sequence[str], problems: Sequence[Problem], settings: JudgeSettings | None
+) -> list[Judged]:
+    """The verdict on each completion."""
+    problems = [_as_written(*pair) for pair in zip(problems, completions, strict=True)]
+    verdicts = score(completions, problems, settings=settings)
+    return [
+        Judged(verdict, _is_trivial(completion, problem, verdict))
+        for completion, problem, verdict in zip(completions, problems, verdicts, strict=True)
+    ]
+
+
+def _is_filled(value: Any) -> bool:
+    """A table gives each row the columns of all, with None, NaN or an empty value."""
+    return len(value) > 0 if hasattr(value, "__len__") else value is not None and value == value
+
+
+def _tests_in(row: Mapping[str, Any]) -> dict[str, Any]:
+    """`tests` from the first other column that holds tests. Names such as `answer` may hold
+    anything else."""
+    together = {name: row[name] for name in row if name in COLUMNS}
+    found = [(next(iter(together)), together)] if together else []
+    for name, tests in [*found, *((name, row[name]) for name in TEST_COLUMNS if name in row)]:
+        tests = tests.tolist() if hasattr(tests, "tolist") else tests
+        try:
+            fields = judge_fields(tests, function=str(row.get("entry_point") or ""))
+        except ValueError as error:
+            if name in _MAY_HOLD_OTHERS:
+                continue
+            raise InputError(f"column '{name}': {error}") from None
+        code = fields.get("test_code")
+        if code is None and fields:
+            return {"tests": tests}
+        if code and _ASSERTS.search(code) and (name in TEST_COLUMNS[:-2] or _is_test(code)):
+            lines = [row[each] for each in _SET_UP if each in row]
+            set_up = [each if isinstance(each, str) else "\n".join(each) for each in lines]
+            return (
+                {**fields, "test_code": "\n".join([*set_up, code])} if set_up else {"tests": tests}
+            )
+    return {}
+
+
+def _is_test(code: str) -> bool:
+    """Whether Python code is a test, and not a solution that has an `assert` in a function."""
+    return re.search(r"^(?:assert\b|def (?:test|check\()|class \w*Test)", code, re.M) is not None
+
+
+def _as_written(problem: Problem, completion: str) -> Problem:
+    """`problem` with its entry point as the completion defines it: a function, or a method of
+    `class Solution`. The data sets' own judges accept both."""
+    name = (problem.entry_point or "").removeprefix("Solution().")
+    if problem.judge != "function" or not name.isidentifier():
+        return problem
+    answer = extract(completion, "python", Wanted(frozenset({"Solution", name})))
+    code = answer.code if answer else ""
+    defined = names_of(code, "python")
+    is_method = re.search(rf"\bdef\s+{name}\s*\(\s*(?:self|cls)\b", code)
+    if "Solution" in defined and name not in defined:
+        return problem.model_copy(update={"entry_point": f"Solution().{name}"})
+    if name in defined and "Solution" not in defined and not is_method:
+        return problem.model_copy(update={"entry_point": name})
+    return problem
+
+
+def _is_trivial(completion: str, problem: Problem, verdict: Verdict) -> bool:
+    if verdict.outcome not in (Outcome.COMPILED, Outcome.COMPILED_WITH_WARNINGS):
+        return False
+    answer = answer_of({"completion": completion}, problem, "auto", own=False)
+    return bool(answer and answer.language and does_nothing(answer.code, answer.language))

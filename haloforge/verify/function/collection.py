@@ -1,0 +1,113 @@
+"""Finds the tests that a file has defined, and decides which runner they need.
+
+pytest takes thirty times as long to start as a plain test takes to run. It is therefore left out
+only if every test is a function without parameters or belongs to a `unittest.TestCase`.
+"""
+
+from __future__ import annotations
+
+import ast
+import sys
+from collections.abc import Callable
+from functools import partial
+from types import FunctionType
+from typing import Any
+
+from haloforge.verify.function.handles import Remote
+
+# Names in a test file that change what pytest does.
+FOR_PYTEST = ("pytest", "setup_", "teardown_", "setUpModule", "tearDownModule", "__test__")
+GENERATOR = 0x20 | 0x200  # the flags of a generator's code, plain and asynchronous
+Test = tuple[str, Callable[[], Any]]
+
+
+class Collection:
+    """The tests among the `names` that the file with this `tree` has defined.
+
+    `functions` are those that pytest would call. `others` are the methods of classes that no runner
+    collects and that the file does not use, such as `class MyTests`: they are run all the same.
+    """
+
+    def __init__(self, names: dict[str, Any], tree: ast.Module) -> None:
+        self.tree = tree
+        self.functions: list[Test] = []
+        self.others: list[Test] = []
+        self.has_cases = "load_tests" in names
+        self.needs_pytest = False
+        for name, value in list(names.items()):
+            if isinstance(value, Remote):
+                continue
+            if isinstance(value, type):
+                self.add_class(name, value)
+            elif name.startswith("test") and callable(value) and not self.is_helper(name, value):
+                self.functions.append((name, value))
+                self.needs_pytest |= not is_plain(value)
+        configured = "pytest" in sys.modules or any(name.startswith(FOR_PYTEST) for name in names)
+        self.needs_pytest |= configured and bool(self.functions)
+        self.needs_pytest |= "pytest" in sys.modules and self.has_cases
+
+    def add_class(self, name: str, kind: Any) -> None:
+        unittest = sys.modules.get("unittest")
+        if unittest and issubclass(kind, unittest.TestCase):
+            self.has_cases = True
+            return
+        methods = [m for m in dir(kind) if m.startswith("test") and callable(getattr(kind, m))]
+        methods = [m for m in methods if not self.is_helper(m, getattr(kind, m), given=1)]
+        if not methods or kind.__module__ not in ("tests", "__main__"):
+            return
+        if name.startswith("Test") and kind.__init__ is object.__init__:
+            self.needs_pytest = True
+        elif not self.is_used(name):
+            self.others += [(f"{name}.{m}", partial(call_method, kind, m)) for m in methods]
+
+    def is_helper(self, name: str, function: Any, given: int = 0) -> bool:
+        """Whether a function that is named like a test takes arguments from the file itself."""
+        marked = hasattr(function, "pytestmark") or hasattr(function, "__wrapped__")
+        return not marked and required(function) > given and self.is_used(name)
+
+    def is_used(self, name: str) -> bool:
+        return any(
+            name == (node.id if isinstance(node, ast.Name) else node.attr)
+            for node in ast.walk(self.tree)
+            if isinstance(node, (ast.Name, ast.Attribute)) and isinstance(node.ctx, ast.Load)
+        )
+
+
+def required(function: Any) -> int:
+    """The number of arguments that a function needs; 0 for any other callable."""
+    if not isinstance(function, FunctionType):
+        return 0
+    code = function.__code__
+    defaults = len(function.__defaults__ or ()) + len(function.__kwdefaults__ or ())
+    return code.co_argcount + code.co_kwonlyargcount - defaults
+
+
+def is_plain(function: Any) -> bool:
+    """Whether pytest would do nothing but call the function."""
+    if not isinstance(function, FunctionType) or vars(function):
+        return False
+    return not required(function) and not function.__code__.co_flags & GENERATOR
+
+
+def count_named(body: list[ast.stmt]) -> int:
+    """The number of functions and methods that are named like tests, before the file has run."""
+    return sum(
+        count_named(node.body) if isinstance(node, ast.ClassDef) else node.name.startswith("test")
+        for node in body
+        if isinstance(node, (ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef))
+    )
+
+
+def call_method(kind: Any, name: str) -> Any:
+    """Calls a test method as pytest does: on a new instance, between set-up and tear-down."""
+    test = kind()
+
+    def fixture(name: str) -> None:
+        if method := getattr(test, name, None):
+            method(*[None] * (method.__code__.co_argcount - 1))  # it may take the test function
+
+    fixture("setup_method")
+    try:
+        return getattr(test, name)()
+    finally:
+        fixture("teardown_method")

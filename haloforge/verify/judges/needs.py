@@ -1,0 +1,48 @@
+"""Recognises tests that need what the judges do not offer, so that no answer is blamed for it."""
+
+import ast
+import re
+
+FILE_FIXTURES = {"tmp_path", "tmpdir", "tmp_path_factory", "tmpdir_factory"}
+FILE_CALLS = re.compile(
+    r"open|mk[ds]temp|(?:Named)?Temporary(?:File|Directory)|(?:read|write)_(?:text|bytes)|exists"
+    r"|is_?(?:file|dir)|listdir|iterdir|r?glob|getsize|makedirs|mkdir|touch"
+    r"|(?:to|read)_(?:csv|excel|parquet|pickle)"
+)
+USES_FILES = re.compile(
+    r"\b(?:open|pathlib|Path|os|shutil|glob|tempfile|zipfile|tarfile|sqlite3|fileinput|logging"
+    r"|(?:read|write)_\w+|to_(?:csv|json|excel|parquet|pickle)|save(?:fig|txt)?|loadtxt"
+    r"|exists|is_file|is_dir|iterdir|rglob)\b"
+)
+MISSING = re.compile(
+    r"fatal error: '?([\w./+-]+)'?(?:: No such file| file not found)"  # GCC and Clang
+    r"|Cannot find (?:module|package) '([^'\n]+)'"  # Node
+    r"|error: package ([\w.]+) does not exist"  # Java
+    r"|(?:cannot find package \"|package )([\w./-]+)(?:\" in| is not in)"  # Go
+    r"|(?:crate(?: or module| for)?|unresolved import) `(\w+)"  # Rust
+)
+
+
+def shares_files(test_code: str, code: str) -> bool:
+    """Whether both the Python tests and the answer use the file system. Mocks are no use of it."""
+    if not USES_FILES.search(code):
+        return False
+    for node in ast.walk(ast.parse(test_code)):
+        if isinstance(node, ast.arg) and node.arg in FILE_FIXTURES:
+            return True
+        if isinstance(node, ast.Call):
+            name = getattr(node.func, "id", "") or getattr(node.func, "attr", "")
+            if FILE_CALLS.fullmatch(name):
+                return True
+    return False
+
+
+def missing_library(output: str, test_code: str) -> str:
+    """The library that a compiler or runtime did not find, if the tests import it; else empty."""
+    for match in MISSING.finditer(output):
+        name = re.escape(match[match.lastindex or 0])
+        imports = rf"^\s*(?:\#\s*include|import|use|extern crate)\b[^\n]*(?<![\w:]){name}\b"
+        quoted = rf"(?:\brequire\s*\(|\bfrom|^)\s*['\"]{name}['\"]|\#\[{name}::"
+        if re.search(f"{imports}|{quoted}", test_code, re.M) and name not in ("super", "std"):
+            return match[match.lastindex or 0]
+    return ""

@@ -1,0 +1,165 @@
+"""Makes tools in a private folder, such as root's home, reachable for sandboxes.
+
+A verifier that runs as root judges as an unprivileged user, who cannot enter `/root`. Containers
+usually allow no mounts, so the tool's own folder is mirrored under MIRRORS, by hard links if the
+file system allows them and otherwise by copies. Nothing else of the private folder is there.
+"""
+
+import contextlib
+import fcntl
+import functools
+import os
+import re
+import shutil
+import stat
+from collections.abc import Collection
+from pathlib import Path
+
+from haloforge.errors import ResourceError
+
+MIRRORS = Path("/var/cache/haloforge/tools")
+UNPRIVILEGED = 65534  # nobody, the user of sandboxes if the verifier is root
+LEFT_OUT = ("pkgs", "envs", "conda-meta", "share/doc", "share/man")
+"""Parts of an installation that no tool needs. Hidden files at its top are left out too."""
+WITH_PATHS = ("pyvenv.cfg", "specs", "-gnu.cfg")
+"""Endings of text files in which Python's environments and conda's compilers name their own
+folders, as scripts in `bin` do."""
+
+
+def closed_folder(path: Path) -> Path | None:
+    """The first of `path` and the folders above it that the sandboxes' user may not enter."""
+    if os.geteuid() != 0:
+        return None  # sandboxes run as this user
+    for each in (*reversed(path.parents), path):
+        if not each.stat().st_mode & stat.S_IXOTH:
+            return each
+    return None
+
+
+def is_personal(folder: Path) -> bool:
+    """Whether `folder` holds the user's own files, and not just an installation."""
+    return folder in (Path.home(), Path.home() / ".local", *Path.home().parents)
+
+
+def reachable(folder: Path, packages: bool = True) -> Path:
+    """`folder` if sandboxes can enter it, and otherwise its mirror. Without `packages` the mirror
+    lacks Python's packages, which may take gigabytes. Raises ResourceError."""
+    folder = folder.resolve()
+    return mirror(folder, packages) if closed_folder(folder) else folder
+
+
+@functools.cache
+def mirror(folder: Path, packages: bool = True, linked: Collection[str] = ()) -> Path:
+    """The mirror of `folder`, which is brought up to date once per process. Its `linked` entries
+    are symbolic links to the originals. Raises ResourceError if it cannot be written."""
+    if is_personal(folder):
+        raise ResourceError(f"{folder} holds a user's own files, which no sandbox may see")
+    target = _mirrored(folder)
+    try:
+        for each in (*reversed(target.parents), target):
+            with contextlib.suppress(FileExistsError):
+                each.mkdir(0o700)
+                if each == MIRRORS:  # other users of the machine must not get in either
+                    os.chown(each, 0, UNPRIVILEGED)
+                each.chmod(0o710 if each == MIRRORS else 0o755)
+        with (MIRRORS / ".lock").open("w") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)  # the verifiers of a node start together
+            _update(folder, folder, packages, linked)
+    except OSError as error:
+        raise ResourceError(
+            f"sandboxes cannot enter {folder}, and it cannot be mirrored in {MIRRORS} ({error}): "
+            "install it outside of private folders, as in /opt"
+        ) from error
+    return target
+
+
+def _mirrored(path: Path) -> Path:
+    """The whole path is kept, so that relative links and search paths still hold."""
+    return MIRRORS / path.relative_to("/")
+
+
+def _update(top: Path, folder: Path, packages: bool, linked: Collection[str]) -> None:
+    target = _mirrored(folder)
+    entries = {entry.name: entry for entry in os.scandir(folder)}
+    for old in target.iterdir():
+        if old.name not in entries:
+            _remove(old)
+    for name, entry in entries.items():
+        source, copy = folder / name, target / name
+        if (folder == top and name.startswith(".")) or (name == "site-packages" and not packages):
+            continue
+        if entry.is_symlink() or (folder == top and name in linked):
+            _link(copy, _destination(source))
+        elif entry.is_dir():
+            is_private = not entry.stat().st_mode & stat.S_IXOTH
+            if is_private or source.relative_to(top).as_posix() in LEFT_OUT:
+                continue
+            if copy.is_symlink() or not copy.is_dir():
+                _remove(copy)
+                copy.mkdir()
+                copy.chmod(0o755)
+            _update(top, source, packages, linked)
+        elif entry.is_file() and (name.endswith(WITH_PATHS) or _is_script(source)):
+            text = _relocated(source.read_text(errors="surrogateescape"), top)
+            if not copy.is_file() or copy.read_text(errors="surrogateescape") != text:
+                _remove(copy)
+                copy.write_text(text, errors="surrogateescape")
+                shutil.copymode(source, copy)
+        elif entry.is_file():
+            _copy(entry, copy)
+
+
+def _is_script(file: Path) -> bool:
+    if file.parent.name != "bin" or file.stat().st_size > 1 << 16:
+        return False
+    return file.read_bytes().startswith(b"#!")
+
+
+def _destination(source: Path) -> Path:
+    """What the mirror of a symbolic link points to; for any other entry, the entry itself."""
+    if not source.is_symlink():
+        return source
+    if not (destination := source.readlink()).is_absolute():
+        return destination
+    real = source.resolve()
+    return _mirrored(real) if real.exists() and closed_folder(real.parent) else real
+
+
+def _relocated(text: str, top: Path) -> str:
+    """`text` with the mirrors in place of private folders and an environment's base."""
+
+    def home(line: re.Match[str]) -> str:
+        real = Path(line[1]).resolve()
+        return f"home = {_mirrored(real) if closed_folder(real) else real}"
+
+    private = closed_folder(top) or top
+    lines = re.sub(r"(?m)^home *= *(.*\S)", home, text)
+    return re.sub(
+        rf"(?<!{MIRRORS.name}){re.escape(str(private))}/", f"{_mirrored(private)}/", lines
+    )
+
+
+def _link(link: Path, destination: Path) -> None:
+    if not link.is_symlink() or link.readlink() != destination:
+        _remove(link)
+        link.symlink_to(destination)
+
+
+def _copy(entry: os.DirEntry[str], copy: Path) -> None:
+    own = entry.stat()
+    with contextlib.suppress(FileNotFoundError):
+        made = copy.lstat()
+        if (made.st_size, made.st_mtime_ns) == (own.st_size, own.st_mtime_ns):
+            return
+    _remove(copy)
+    try:
+        os.link(entry, copy)
+    except OSError:  # another file system
+        shutil.copy2(entry, copy)  # the time is set last, so a partial copy is made again
+
+
+def _remove(path: Path) -> None:
+    if path.is_dir() and not path.is_symlink():
+        shutil.rmtree(path)
+    else:
+        path.unlink(missing_ok=True)
