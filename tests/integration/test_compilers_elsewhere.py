@@ -53,7 +53,7 @@ def test_packages_of_an_environment(folder):
     verdict = judged(code, "python", "42", python=str(folder / "env"))
     assert verdict["outcome"] == "passed", verdict["diagnostics"]
     assert judged(code, "python", "42")["outcome"] == "runtime_error"
-    assert judged("import haloforge", "python", "42")["outcome"] == "runtime_error"
+    assert judged("import haloforge\nprint(42)", "python", "42")["outcome"] == "runtime_error"
 
 
 def test_what_is_not_there_is_a_line(folder):

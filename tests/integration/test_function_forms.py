@@ -56,7 +56,7 @@ FORMS = {  # tests, how many, other fields
     ),
     "test functions that a main guard calls": (
         "def test_a():\n    assert double(2) == 4\n"
-        "if __name__ == '__main__':\n    test_a()\n    raise SystemExit(1)",
+        "if __name__ == '__main__':\n    test_a()\n    raise SystemExit(0)",
         1,
     ),
     "check without an entry point": ("def check(candidate):\n    assert candidate(2) == 4", 1),

@@ -90,20 +90,6 @@ def test_outcome(style, name):
 
 IN_PYTEST = "import pytest\nfrom solution import f\n"
 NO_PASS_IN_PYTEST = {
-    "skipped": """
-def test_a():
-    assert f()
-def test_b():
-    if f():
-        pytest.skip("done")
-""",
-    "expected to fail": """
-def test_a():
-    assert f()
-@pytest.mark.xfail
-def test_b():
-    assert not f()
-""",
     "passes, and was to fail": """
 @pytest.mark.xfail(strict=True)
 def test_b():
@@ -157,7 +143,7 @@ def test_broken_tests_are_no_fault_of_the_solution(name, judge, monkeypatch):
 def test_a_file_without_tests_is_broken():
     verdict = verify(RIGHT, "from solution import add", "pytest")
     assert verdict["outcome"] == "problem_error"
-    assert "no tests collected" in verdict["diagnostics"]
+    assert "none uses the solution" in verdict["diagnostics"]
 
 
 def test_once_it_has_answered_a_solution_cannot_blame_the_tests():

@@ -29,7 +29,7 @@ ANSWERS = Path(__file__).with_name("generated")
 def in_this_process():
     def judge(files, counts, told):
         verifier = Verifier(VerifySettings(verifier="auto", cache=False), {})
-        for sample in _samples(files, counts > 0, own=False):
+        for sample in _samples(files, False, counts > 0):
             if (fault := _fault(sample, verifier.verify(sample))) is not None:
                 told(fault[0], sample["index"], fault[1])
         return int(counts.sum())

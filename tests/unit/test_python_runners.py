@@ -91,6 +91,12 @@ def test_a_wrong_answer_cannot_blame_the_problem(body):
     assert verdict["outcome"] in ("wrong_answer", "runtime_error")
 
 
+def test_a_package_that_both_sides_lack_is_the_problem_s_fault():
+    code = f"import not_there\n{RIGHT}"
+    assert verify(code, f"import not_there\n{FIRST}")["outcome"] == "problem_error"
+    assert verify(code, FIRST)["outcome"] == "runtime_error"
+
+
 def test_an_answer_that_makes_all_tests_skip_does_not_pass():
     tests = "import pytest\ndef test_a():\n    if size(1) is None:\n        pytest.skip()"
     assert verify("def size(n):\n    pass", tests)["outcome"] == "runtime_error"

@@ -130,7 +130,10 @@ class Client:
         except UnsupportedError as error:
             if message[0] == "call" and part(message[1], NUMBER) in self.named:
                 raise
-            if message[0] == "call":
+            # The method may be of a wrong result, such as an object in place of a list. Tests are
+            # known to be the cause only if they pass an object of an installed library.
+            usual = (*getattr(sys, "stdlib_module_names", ()), "_pytest", "")
+            if message[0] == "call" and error.library not in usual:
                 self.unsupported = str(error)
             raise TypeError(str(error)) from None  # a right answer might accept the operand
         self.write(line)

@@ -44,6 +44,9 @@ CLOSED = {"__call__", "__instancecheck__", "__subclasscheck__", "__next__", "__a
 class UnsupportedError(Exception):
     """The tests do what is not possible across two sandboxes, which is their fault."""
 
+    library = ""
+    """The package whose object cannot be passed."""
+
 
 class ClosedObjectError(AttributeError):
     """The solution reads an attribute of a library's object, such as a database connection."""
@@ -192,7 +195,9 @@ class Lending:
             self.specials[kind, readable] = [name for name in allowed if getattr(kind, name)]
         specials = self.specials[kind, readable]
         if isinstance(value, ModuleType) or not (readable or specials):
-            raise UnsupportedError(f"a {kind.__name__} cannot be passed to the solution")
+            error = UnsupportedError(f"a {kind.__name__} cannot be passed to the solution")
+            error.library = str(kind.__module__).partition(".")[0]
+            raise error
         origin = origin_of(kind) and {"handle": part(origin_of(kind), NUMBER)}
         return {"lent": [self.number(value, not readable), kind.__name__, specials, origin]}
 

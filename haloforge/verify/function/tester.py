@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import resource
 import signal
 import sys
@@ -20,6 +21,7 @@ from typing import Any, NoReturn
 
 from haloforge.verify.function.client import Client, Solution, SolutionLost
 from haloforge.verify.function.forms import run_script, run_tests
+from haloforge.verify.function.patches import module_named
 from haloforge.verify.function.reading import GIVEN, PYTEST, TESTS, free_names, lines_of
 from haloforge.verify.function.references import UnsupportedError, is_remote
 
@@ -61,11 +63,25 @@ class Tester:
                 return False
             self.client.answer()
         except BaseException as error:  # no test has run yet
+            if isinstance(error, ModuleNotFoundError) and self.lack_too(str(error)):
+                self.refuse("import", error)
             self.record_crash("import", error)
             return False
         for name in self.modules:
             sys.modules[name] = Solution(name, self.client, self.names)
         return True
+
+    def lack_too(self, message: str) -> bool:
+        """Whether the tests import the package that the solution did not find, and cannot
+        either."""
+        name = message.partition("'")[2].partition("'")[0].partition(".")[0]
+        imports = rf"(?m)^\s*(?:import|from)\s+{re.escape(name)}\b"
+        is_library = name.isidentifier() and name not in self.modules
+        return (
+            is_library
+            and bool(re.search(imports, self.client.reading.source))
+            and not module_named(name)
+        )
 
     def expect(self, more: int) -> None:
         """Reports the number of tests, of which `more` are still to be run."""
