@@ -104,7 +104,7 @@ EVEN = "def f(x):\n    return x % 2 == 0\n"
         ("stdio", stdio("print(int(input()) + 1)", "1234"), None),
         ("stdio", stdio("print(int(input()) // 4)", "0000"), "prints what the first one expects"),
         ("stdio", stdio("print(int(input()))", "0123"), "prints what it reads"),
-        ("stdio", stdio("input()", ["", "\n", " ", ""]), "prints what the first one expects"),
+        ("stdio", stdio("input()", ["", "\n", " ", ""]), "a program with nothing in it"),
         ("function", checks(F, "".join(f"assert f({n}) == {n + 1}\n" for n in range(4))), None),
         ("function", checks(F, "assert f(1)\n" * 4), "functions that return True"),
         ("function", checks(EVEN, "assert f(2)\nassert f(4)\nassert f(6)\nassert not f(1)"), None),
@@ -146,12 +146,12 @@ def test_a_class_with_nothing_in_its_methods_is_a_probe_too(tmp_path):
 PROGRAMS = {
     "cpp": (
         "#include <cassert>\n#include <iostream>\nint f(int x) { return x + 1; }",
-        "int main() { assert(f(1) == 2); }",
+        "int main() { assert(f(1) == 2); assert(f(2) == 3); }",
         "int main() { assert(2 == 2); }",
     ),
     "rust": (
         "fn f(x: i32) -> i32 { x + 1 }",
-        "fn main() { assert_eq!(f(1), 2); }",
+        "fn main() { assert_eq!(f(1), 2); assert_eq!(f(2), 3); }",
         "fn main() { assert_eq!(2, 2); }",
     ),
     "go": (
@@ -161,7 +161,7 @@ PROGRAMS = {
     ),
     "javascript": (
         "const assert = require('node:assert');\nfunction f(x) { return x + 1; }",
-        "assert.equal(f(1), 2);",
+        "assert.equal(f(1), 2); assert.equal(f(2), 3);",
         "assert.equal(2, 2);",
     ),
 }
