@@ -28,7 +28,10 @@ def test_each_cycle_goes_on_from_the_one_before(begun):
     folders = ["start_eval", *(f"cycle_{cycle}/eval" for cycle in range(1, 6))]
     assert run.scored == list(zip(folders, digests, strict=True))
     for each in run.trained:  # on its own samples that passed, of both problems
-        passed = [f"```cpp\nint main() {{ return {n} + {each.cycle}00; }}\n```" for n in (1, 3)]
+        passed = [
+            f"```cpp\nint main() {{ putchar(getchar() + {n} + {each.cycle}00); }}\n```"
+            for n in (1, 3)
+        ]
         assert sorted(each.answers) == sorted(passed * len(PROBLEMS))
 
 
