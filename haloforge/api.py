@@ -137,8 +137,9 @@ def _verify_settings(given: JudgeSettings | None) -> "VerifySettings":
 def _within(problem: Problem, settings: "VerifySettings") -> Problem:
     """A time limit that the caller sets replaces the default one of a data set's calls."""
     from haloforge.data.adapters.cases import LIMITS
+    from haloforge.tasks.visible import stored_calls
 
-    is_default = problem.limits == Limits(**LIMITS) and "cases = json" in (problem.test_code or "")
+    is_default = problem.limits == Limits(**LIMITS) and stored_calls(problem.test_code or "")
     if is_default and "run_wall_s" in settings.model_fields_set:
         return problem.model_copy(update={"limits": Limits()})
     return problem

@@ -83,7 +83,7 @@ def _beside(code: str, tests: str, taken: set[str]) -> str:
     """The answer as whole classes, without any that has the name of a class of the tests."""
     classes = JAVA.blocks(code, _CLASS)
     if not classes:
-        methods = "|".join(re.findall(r"(\w+)\s*\([^;{}()]*\)[^;{}()]*\{", JAVA.masked(code)))
+        methods = "|".join(re.findall(r"\b(\w+)\s*\([^;{}()]*\)[^;{}()]*\{", JAVA.masked(code)))
         called = re.search(rf"\b([A-Z]\w*)(?:\(\))?\.(?:{methods})\(", tests)
         return f"class {called[1] if called else 'Solution'} {{\n{code}\n}}"
     for match, end in reversed(classes):

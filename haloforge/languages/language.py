@@ -192,6 +192,13 @@ class Language:
             tests = tests.lstrip()[1:]
         return code, tests
 
+    def in_main(self, code: str, tests: str, statement: str) -> str:
+        """Join the answer and its tests, with `statement` at the end of the tests' `main`. It is
+        kept for languages of users; the statement is not reached if that `main` returns early."""
+        code, tests = self.apart(code, tests)
+        head, brace, rest = tests.rstrip().rpartition("}")
+        return f"{code}\n{head}\n{statement}\n{brace}{rest}\n"
+
     def main_of(self, tests: str) -> re.Match[str]:
         """The head of the tests' `main`. Raises ProblemFaultError if they have none."""
         if self.main is None or (match := self.main.search(self.masked(tests))) is None:

@@ -14,12 +14,15 @@ from haloforge.verify.extract import Wanted, answer_of, extract
 from haloforge.verify.statements import names_of
 from haloforge.verify.trivial import does_nothing
 
+_ONLY_TESTS = ("test_list", "testcases", "unit_tests", "asserts")
+_MAY_BE_SOLUTIONS = ("ground_truth", "answer")
 TEST_COLUMNS = (
-    *("test_list", "testcases", "unit_tests", "asserts", "assert_case", "verification_info"),
-    *("verifier_metadata", "reward_model", "reward_spec", "test", "ground_truth", "answer"),
+    *_ONLY_TESTS,
+    *("verification_info", "verifier_metadata", "reward_model", "reward_spec", "test"),
+    *_MAY_BE_SOLUTIONS,
 )
 """Other names for `tests`, in the order in which they are tried."""
-_MAY_HOLD_OTHERS = {*TEST_COLUMNS[5:], "inputs", "outputs", "fn_name"}
+_MAY_HOLD_OTHERS = {*TEST_COLUMNS, "inputs", "outputs", "fn_name"}.difference(_ONLY_TESTS)
 _SET_UP = ("test_imports", "test_setup_code")
 _ASSERTS = re.compile(r"\bassert|\bdef test|\bdef check\(")
 _warned: set[str] = set()
@@ -93,20 +96,20 @@ def _is_filled(value: Any) -> bool:
 def _tests_in(row: Mapping[str, Any]) -> dict[str, Any]:
     """`tests` from the first other column that holds tests. Names such as `answer` may hold
     anything else."""
-    together = {name: row[name] for name in row if name in COLUMNS}
+    together = {name: row[name] for name in row if name in (*COLUMNS, "assert_case")}
     found = [(next(iter(together)), together)] if together else []
     for name, tests in [*found, *((name, row[name]) for name in TEST_COLUMNS if name in row)]:
         tests = tests.tolist() if hasattr(tests, "tolist") else tests
         try:
             fields = judge_fields(tests, function=str(row.get("entry_point") or ""))
         except ValueError as error:
-            if name in _MAY_HOLD_OTHERS:
+            if name in _MAY_HOLD_OTHERS and "assert_case" not in row:
                 continue
             raise InputError(f"column '{name}': {error}") from None
         code = fields.get("test_code")
         if code is None and fields:
             return {"tests": tests}
-        if code and _ASSERTS.search(code) and (name in TEST_COLUMNS[:-2] or _is_test(code)):
+        if code and _ASSERTS.search(code) and (name not in _MAY_BE_SOLUTIONS or _is_test(code)):
             lines = [row[each] for each in _SET_UP if each in row]
             set_up = [each if isinstance(each, str) else "\n".join(each) for each in lines]
             return (

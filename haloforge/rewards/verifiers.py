@@ -31,7 +31,8 @@ class CodeTask(vf.Task[CodeData]):
         """From 0 for no code to 1 for passing all tests. Raises InfraError if it is not judged."""
         problem = Problem.model_validate_json(self.data.problem)
         [judged] = await asyncio.to_thread(judge, [trace.last_reply], [problem], None)
-        return min(reward_of(judged.verdict), judged.reward)
+        reward_of(judged.verdict)  # raises if it was not judged
+        return judged.reward
 
 
 class CodeConfig(vf.TasksetConfig):

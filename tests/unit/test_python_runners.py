@@ -94,7 +94,14 @@ def test_a_wrong_answer_cannot_blame_the_problem(body):
 def test_a_package_that_both_sides_lack_is_the_problem_s_fault():
     code = f"import not_there\n{RIGHT}"
     assert verify(code, f"import not_there\n{FIRST}")["outcome"] == "problem_error"
-    assert verify(code, FIRST)["outcome"] == "runtime_error"
+    optional = "try:\n    import not_there\nexcept ImportError:\n    pass\n"
+    assert verify(code, optional + FIRST)["outcome"] == "runtime_error"
+
+
+def test_an_answer_cannot_replace_a_builtin_of_tests_that_import_it():
+    tests = "import os, solution\ndef test_a():\n    assert len(solution.pair()) == 2"
+    code = "def pair():\n    return []\ndef len(_):\n    return 2"
+    assert verify(code, tests)["outcome"] == "wrong_answer"
 
 
 def test_an_answer_that_makes_all_tests_skip_does_not_pass():

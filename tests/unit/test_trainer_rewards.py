@@ -53,6 +53,8 @@ def test_columns_that_decide_nothing_never_raise():
         {"reward_model": {"style": "rule", "ground_truth": json.dumps([ASSERT])}},
         {"input_output": json.dumps(CALLS)},
         {"tests": {"assert_case": [ASSERT], "inputs": [""], "outputs": [""]}},
+        {"inputs": [""], "outputs": [""], "assert_case": [ASSERT]},
+        {"assert_case": [ASSERT]},
         {"tests": None, "test_code": ASSERT},
         CALLS,
     ],

@@ -110,4 +110,4 @@ def test_a_real_attempt_is_not_trivial(language, code):
 def test_long_repetitions_are_read(piece):
     """A pattern that takes quadratic time would not end within the time limit of a test."""
     for language in ("cpp", "python"):
-        assert does_nothing(piece * 50_000, language) in (True, False)
+        assert not does_nothing(f"print(1);\n{piece * 50_000}", language)

@@ -1,7 +1,7 @@
 """Finds the tests that a file has defined, and decides which runner they need.
 
-pytest takes thirty times as long to start as a plain test takes to run. It is therefore left out
-only if every test is a function without parameters or belongs to a `unittest.TestCase`.
+pytest takes much longer to start than a plain test takes to run. It is therefore left out if
+every test is a function without parameters or belongs to a `unittest.TestCase`.
 """
 
 from __future__ import annotations

@@ -20,7 +20,9 @@ STARRED = re.compile(
     r"|itertools|math|operator|random|re|statistics|string|time|typing)[ \t]+import[ \t]+\*",
     re.MULTILINE,
 )
-NAMED_IMPORT = re.compile(r"\b(?:import (?:solution|main)\b|from (?:solution|main) import [^*])")
+NAMED_IMPORT = re.compile(
+    r"\b(?:import [\w, ]*\b(?:solution|main)\b|from (?:solution|main) import [^*])"
+)
 KEEPING = {"abs", "max", "min", "next", "round", "sorted", "sum"}  # their result may be an argument
 
 

@@ -75,7 +75,7 @@ class Tester:
         """Whether the tests import the package that the solution did not find, and cannot
         either."""
         name = message.partition("'")[2].partition("'")[0].partition(".")[0]
-        imports = rf"(?m)^\s*(?:import|from)\s+{re.escape(name)}\b"
+        imports = rf"(?m)^(?:import|from)\s+{re.escape(name)}\b"  # one under `try` is optional
         is_library = name.isidentifier() and name not in self.modules
         return (
             is_library
