@@ -71,6 +71,7 @@ def test_weak_tests_are_listed_for_raft_to_exclude(tmp_path, here):
         row("untested branch", "assert size(5) == 5\nassert size(6) == 6"),
         {"problem_id": "always yes", "prompt": "Is it even?", **in_cpp},
         {"problem_id": "always true", "prompt": "Write even.", **appended},
+        row("right mutant", both, code="n if n > -n else -n"),
     ]
     path, weak = jsonl(tmp_path / "problems.jsonl", rows), tmp_path / "weak.txt"
     done = here("data", "validate", path, "--strength", "--weak", weak, "--json")
@@ -78,7 +79,8 @@ def test_weak_tests_are_listed_for_raft_to_exclude(tmp_path, here):
     warnings = json.loads(done.stdout)["warnings"]
     lines = {kind: [each["line"] for each in warnings[kind]["listed"]] for kind in warnings}
     assert (lines["weak_tests"], lines["visible_tests"]) == ([2, 5, 6], [3])
-    assert 4 in lines["mutants"] and 1 not in lines["mutants"]
+    assert {4, 7} <= set(lines["mutants"]) and 1 not in lines["mutants"]
     choice = RaftSettings(prompts=str(path), exclude=str(weak))
-    assert [each.problem_id for each in choose_problems(choice, None).problems] == ["sound"]
+    kept = {each.problem_id for each in choose_problems(choice, None).problems}
+    assert kept == {"sound", "right mutant"}
     assert here("data", "validate", path, "--weak", path).returncode == 2

@@ -93,9 +93,11 @@ def mutants(problem: Problem) -> Iterator[Program]:
     sites = sorted(_SITE.finditer(bare), key=lambda site: digest(problem.problem_id, site.start()))
     made = 0
     for site in sites:
+        if made == MUTANTS:
+            return
         start = bare.rfind("\n", 0, site.start()) + 1
         line = bare[start:].partition("\n")[0]
-        if made == MUTANTS or _IDLE.search(line) or _IDLE.match(bare[start:].lstrip()):
+        if _IDLE.search(line) or _IDLE.match(bare[start:].lstrip()):
             continue
         old = site[0]
         new = str(int(old) + 1) if old.isdigit() else _CHANGES.get(old) or _CHANGES[f" {old} "][1]

@@ -21,8 +21,8 @@ _PROBE, _MUTANT = "probe", "mutant"
 
 @dataclass
 class Weakness:
-    """`problem_ids` are those to leave out of training: a probe or at least half of the mutants
-    pass their tests, or the prompt shows all tests. The rest counts programs."""
+    """`problem_ids` are those to leave out of training: a probe passes their tests, at least two
+    and at least half of the mutants do, or the prompt shows all tests. The rest counts programs."""
 
     problem_ids: list[str] = field(default_factory=list)
     probes: int = 0
@@ -66,7 +66,7 @@ def find_weak(
         if passed:
             why = f"problem {name}: {passed} of {len(results)} mutants pass, such as {what}"
             found.warn(Kind.MUTANTS, row, why)
-        if 2 * passed >= len(results):
+        if passed > 1 and 2 * passed >= len(results):
             weak[row] = name
     weakness.problem_ids = [weak[row] for row in sorted(weak)]
     return weakness
