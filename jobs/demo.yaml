@@ -1,4 +1,4 @@
-# `make demo-full`: the whole path on the bundled model and a part of the bundled problems, on a CPU.
+# `make demo-full`: the whole path on SmolLM2-135M and a part of the bundled problems, on a CPU.
 # SFT sees the references of 64 problems; RAFT has the tests of all 169, and no reference.
 model: smollm2-135m
 language: cpp

@@ -20,8 +20,8 @@ def problem(number):
 
 
 def toy(folder, model=None):
-    """Writes a toy run's data and settings to `folder`; returns the command that runs it, with the
-    bundled model. A random `model` has its right answers begun for it, and writes a comment."""
+    """Writes a toy run's data and settings to `folder`; returns the command that runs it, with
+    SmolLM2-135M. A random `model` has its right answers begun for it, and writes a comment."""
 
     def asked(number):
         begun = {"answer_start": f"```python\nprint({number})  # ", "stop": ["e"]}

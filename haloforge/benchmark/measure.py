@@ -13,6 +13,7 @@ from haloforge.benchmark.scoring import benchmark_sampling, score
 from haloforge.config import Settings, save_settings
 from haloforge.console.names import at_fault, plural
 from haloforge.errors import InputError
+from haloforge.model.bases import BUNDLED, BUNDLED_HUB_ID
 from haloforge.model.card import add_results
 from haloforge.model.policy import Policy
 from haloforge.model.probe import stored_check
@@ -185,11 +186,12 @@ def output_folders(
 
 def begun_in(output: Path | None, suite: str | None = None) -> Path | None:
     """The folder in which a benchmark of the default model may have begun. Without `output`, that
-    is an unfinished one of the former default."""
+    is an unfinished one of a former default."""
     if output is not None:
         return output / (suite or "")
-    folder = _of_base(FORMER_GPU_DEFAULT, "_suites" if suite else "") / (suite or "")
-    return None if (folder / RESULTS).exists() else folder
+    names = (FORMER_GPU_DEFAULT, BUNDLED_HUB_ID)
+    folders = (_of_base(name, "_suites" if suite else "") / (suite or "") for name in names)
+    return next((each for each in folders if each.is_dir() and not (each / RESULTS).exists()), None)
 
 
 def default_output(policy: Policy) -> Path:
@@ -204,7 +206,7 @@ def suites_output(policy: Policy) -> Path:
 
 
 def _output_of(policy: Policy, beside: str, suffix: str) -> Path:
-    name = policy.base.public_id
+    name = BUNDLED_HUB_ID if policy.name == BUNDLED else policy.base.public_id
     if model := policy.adapter or policy.folder:
         folder = model.with_name(model.name + beside)
         address = policy.address if policy.adapter else policy.base.address

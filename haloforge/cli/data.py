@@ -141,12 +141,11 @@ def _template(model: str | None) -> str | None:
     """The folder of the model's tokenizer, or None with a warning if it has no chat template."""
     if model is None:
         return None
-    from transformers import AutoTokenizer
-
     from haloforge.model.policy import resolve_policy
+    from haloforge.tasks.chat import tokenizer_in
 
     folder = str(resolve_policy(model).base.path)
-    if AutoTokenizer.from_pretrained(folder).chat_template:
+    if tokenizer_in(folder).has_own_template:
         return folder
     to_stderr(f"{model}: its tokenizer has no chat template, so text is ChatML")
     return None
@@ -180,7 +179,7 @@ def _summary(done: "Prepared") -> str:
     help="Write the good rows there, the others to NAME.rejected.jsonl beside it.",
 )
 @purpose_option("What all rows should be.  [default: what each looks like]")
-@click.option("--model", help="Whose tokens are counted.  [default: the bundled one]")
+@click.option("--model", help="Whose tokens are counted.  [default: smollm2-135m]")
 @click.option("--max-tokens", type=click.IntRange(1), help="A longer row is wrong.")
 @click.option("--max-length", type=click.IntRange(1), help="Report the share of longer rows.")
 @click.option(

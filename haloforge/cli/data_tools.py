@@ -52,7 +52,7 @@ def split_command(
 @click.argument("file", type=PLACE)
 @click.option("--rows", default=3, show_default=True, type=click.IntRange(1, 1000))
 @click.option("--seed", type=int, help="Which rows.  [default: 0]")
-@click.option("--model", help="Whose tokens to count.  [default: those of the bundled model]")
+@click.option("--model", help="Whose tokens to count.  [default: those of smollm2-135m]")
 @json_option
 @settings_options
 def show_command(file: str, rows: int, as_json: bool, **options: Any) -> None:

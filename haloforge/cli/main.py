@@ -23,7 +23,7 @@ from haloforge.console.secrets import redacted
 from haloforge.errors import HaloforgeError, InfraError, InputError, ResourceError, first_line
 
 EPILOG = (
-    "Try it: halo-forge demo runs the whole path in ten minutes, with a bundled model. "
+    "Try it: halo-forge demo runs the whole path in ten minutes, with a small model. "
     "Every setting is reached with --config FILE (YAML) or --set section.key=value."
 )
 _COMMANDS = {
@@ -148,8 +148,8 @@ def _point_to_logs(of_ray: bool) -> None:
         if last := log.last():
             to_stderr("\n  ".join(["its last warnings and errors:", *last]))
         to_stderr(f"log: {log.path}")
-    session = sys.modules.get("haloforge.runtime.session")
-    if of_ray and session is not None and (folder := session.ray_logs()) is not None:
+    connection = sys.modules.get("haloforge.runtime.connection")
+    if of_ray and connection is not None and (folder := connection.ray_logs()) is not None:
         to_stderr(f"logs of Ray and of the engines: {folder}")
 
 

@@ -34,10 +34,11 @@ def pipeline_command(
 
 @click.command("demo")
 @setting("output", "Folder of the run.  [default: runs/first]")
+@setting("model", "A local copy of the model, or another model.  [default: smollm2-135m]")
 @json_option
 @run_options
 def demo_command(fresh: bool, as_json: bool, **options: Any) -> None:
-    """The whole path in ten minutes on two cores, with a bundled model and problems.
+    """The whole path in ten minutes on two cores, with a small model and bundled problems.
 
     A 135M model learns to write short Python programs: it is measured, trained on a few answers
     (SFT), then on its own right ones (RAFT), and measured after each.

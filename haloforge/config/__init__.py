@@ -109,6 +109,9 @@ class Settings(Section):
     plan: PlanSettings = PlanSettings()
     generate: GenerateSettings = GenerateSettings()
     observe: ObserveSettings = ObserveSettings()
+    chat_template_kwargs: dict[str, bool | int | float | str] = {}
+    """Variables of the model's chat template, such as `enable_thinking: false`. An adapter keeps
+    those that it was trained with."""
 
     @model_validator(mode="before")
     @classmethod

@@ -5,7 +5,6 @@ from dataclasses import dataclass
 from typing import Any, Literal
 
 import pyarrow as pa
-from jinja2.exceptions import TemplateError
 
 from haloforge.data.adapters import Adapted, LeftOut
 from haloforge.data.adapters.adapter import no_problem
@@ -15,7 +14,7 @@ from haloforge.errors import InputError
 from haloforge.files.jsonl import json_object
 from haloforge.files.rows import Row
 from haloforge.schema import Message, asked_turns
-from haloforge.tasks.chat import MARKS, tokenizer_in
+from haloforge.tasks.chat import MARKS, render, tokenizer_in
 from haloforge.tasks.conversations import with_input
 from haloforge.tasks.keys import digest64, encodable, turns_digest
 from haloforge.tasks.problems import parse_problem
@@ -156,9 +155,9 @@ def _with_origin(fields: dict[str, Any], place: str, source: Source) -> dict[str
 def _text(messages: list[Message], template: str | None) -> str | LeftOut:
     if template is not None:
         try:
-            return str(tokenizer_in(template).apply_chat_template(messages, tokenize=False))
-        except TemplateError as error:
-            return LeftOut(f"the chat template refuses it: {error}")
+            return render(tokenizer_in(template), messages, generation_prompt=False)
+        except ValueError as error:
+            return LeftOut(f"the chat template refuses it: {error.__cause__}")
     if any(mark in turn["content"] for turn in messages for mark in MARKS):
         return LeftOut("a turn holds ChatML's own marks")
     return to_chatml(messages)

@@ -16,11 +16,11 @@ from haloforge.store.machine import cpu_name
 
 GB = 2**30
 ROOT = Path("/")
-# With the bundled model a pipeline on a few problems used 5 GB while it sampled, for Ray and an
+# With SmolLM2-135M a pipeline on a few problems used 5 GB while it sampled, for Ray and an
 # engine, and 7.2 GB with a trainer beside them: the PSS of its processes, which includes file
 # pages that the kernel can reclaim.
 LEAST_GB, ENOUGH_GB = 6, 8
-# A run of the bundled model writes about 1 GB (`halo-forge plan`), and needs as much for copies.
+# A run of smollm2-135m writes about 1 GB (`halo-forge plan`), and needs as much for copies.
 LEAST_DISK_GB, ENOUGH_DISK_GB = 1, 5
 RAY_FULL = 0.95
 """Share of a disk in use above which Ray stores no more objects there."""
@@ -121,7 +121,7 @@ def check_disk(name: str, path: Path, for_ray: bool = False) -> Finding:
     if for_ray and used > RAY_FULL:
         return warning(name, f"{found}; {used:.0%} full, so Ray would spill no objects", advice)
     if free < ENOUGH_DISK_GB * GB:
-        found += "; a run of the bundled model takes 1 to 2 GB, larger ones more"
+        found += "; a run of smollm2-135m takes 1 to 2 GB, larger ones more"
         return warning(name, found, advice)
     return ok(name, found)
 

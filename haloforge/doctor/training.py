@@ -118,15 +118,11 @@ def _train(
         attention = engine.module.config._attn_implementation
         notes.append(f"{base.name} in {settings.dtype}, {attention} attention")
     with steps.step("packing") as notes:
-        require(rows_stay_apart(engine), "a row of a sequence sees the one before it")
-        with torch.no_grad():
-            engine.eval()
-            packed = float(token_loss_sum(engine, examples, [[0, 1, 2]]))
-            single = sum(float(token_loss_sum(engine, examples, [[row]])) for row in range(3))
-            engine.train()
-        difference = abs(packed - single) / single
-        notes.append(f"the loss of packed rows is {difference:.1e} from that of single ones")
-        require(difference < _MAX_ROUNDING[settings.dtype], "too far")
+        if rows_stay_apart(engine):
+            notes.append(_packing_error(engine, examples, settings.dtype))
+        else:  # as in a model with recurrent layers
+            sequences = [[row] for sequence in sequences for row in sequence]
+            notes.append("this model's rows cannot be packed, so each is a sequence of its own")
     losses, start = list[float](), time.perf_counter()
     with steps.step("steps") as notes:
         for _ in range(_NUM_STEPS):  # on the same rows each time, so that the loss has to fall
@@ -152,3 +148,20 @@ def _train(
         used = torch.cuda.max_memory_allocated() / 2**30
         notes.append(f"{used:.2f} GB used, {estimated:.2f} estimated")
         require(used < _LIBRARIES * estimated, "more than was estimated")
+
+
+def _packing_error(engine: Any, examples: Any, dtype: str) -> str:
+    """Requires that packed rows have the loss that they have alone, and says how close it is."""
+    import torch
+
+    from haloforge.train.loss import token_loss_sum
+
+    with torch.no_grad():
+        engine.eval()
+        packed = float(token_loss_sum(engine, examples, [[0, 1, 2]]))
+        single = sum(float(token_loss_sum(engine, examples, [[row]])) for row in range(3))
+        engine.train()
+    difference = abs(packed - single) / single
+    note = f"the loss of packed rows is {difference:.1e} from that of single ones"
+    require(difference < _MAX_ROUNDING[dtype], f"{note}, which is too far")
+    return note

@@ -10,7 +10,7 @@ from pydantic import BaseModel, ConfigDict, ValidationError
 
 from haloforge.errors import InputError
 from haloforge.files.jsonl import first_fault
-from haloforge.model.bases import Base
+from haloforge.model.bases import Base, is_revision
 from haloforge.store.run import move_durably
 
 INFO_FILE = "haloforge.json"
@@ -89,6 +89,7 @@ def finish_training(trained: Path, target: Path, base: Base, info: AdapterInfo, 
     if config_path.is_file():
         config = json.loads(config_path.read_text())
         config["base_model_name_or_path"] = base.public_id  # not a path of this machine
+        config["revision"] = base.digest if is_revision(base.digest) else None
         config_path.write_text(json.dumps(config, indent=2, sort_keys=True) + "\n")
     (trained / INFO_FILE).write_text(info.model_dump_json(indent=2) + "\n")
     (trained / "README.md").write_text(card)

@@ -1,19 +1,29 @@
 """The model card (README.md) of an adapter: base, data, licence, results, how to load it."""
 
+import json
+import re
 from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
 
 from jinja2 import Environment, StrictUndefined
 
-from haloforge.model.adapter import AdapterInfo
+from haloforge.errors import InputError
+from haloforge.model.adapter import AdapterInfo, read_info
+from haloforge.model.bases import BUNDLED_HUB_ID, at_revision, is_revision
+from haloforge.model.former import FORMER
 from haloforge.store.run import write_atomic
 
 _RESULTS = "<!-- results -->"
+_FORMER = f"{FORMER}, a 4-bit copy of SmolLM2-135M-Instruct whose weights differ from the hub's"
+_OLD_USE = re.compile(r"```python\nfrom peft import AutoPeft[^`]*```\n\n`halo-forge model merge.*")
 
 _CARD = Environment(undefined=StrictUndefined, trim_blocks=True, lstrip_blocks=True).from_string(
     """\
 ---
+{% if on_hub %}
 base_model: {{ info.base_public_id }}
+{% endif %}
 library_name: {{ "transformers" if whole else "peft" }}
 {% if license %}
 license: {{ license }}
@@ -24,7 +34,11 @@ tags: [haloforge, code, {{ "lora, " if not whole }}{{ info.stage }}]
 # {{ info.base_public_id }}, {{ "RAFT cycle " ~ info.cycle if info.cycle else "SFT" }}
 
 {{ "All weights of" if whole else "A LoRA adapter on" }}
+{% if on_hub %}
 [{{ info.base_public_id }}](https://huggingface.co/{{ info.base_public_id }})
+{% else %}
+{{ former or info.base_public_id }}
+{% endif %}
 (digest `{{ info.base_digest }}`), trained with haloforge
 {%- if info.cycle %} on its own answers that the compiler and the tests accepted
 {%- else %} on given answers{% endif %}.
@@ -50,20 +64,7 @@ Not measured yet: `halo-forge benchmark run --model FOLDER` fills this in.
 
 ## Use
 
-```python
-{% if whole %}
-from transformers import AutoModelForCausalLM
-
-model = AutoModelForCausalLM.from_pretrained("FOLDER")
-```
-{% else %}
-from peft import AutoPeftModelForCausalLM
-
-model = AutoPeftModelForCausalLM.from_pretrained("FOLDER")
-```
-
-`halo-forge model merge --model FOLDER --output MERGED` writes base and adapter as one model.
-{% endif %}
+{{ use }}
 """
 )
 
@@ -71,7 +72,52 @@ model = AutoPeftModelForCausalLM.from_pretrained("FOLDER")
 def model_card(info: AdapterInfo, data: str, license: str | None, whole: bool = False) -> str:
     """The model card, in Markdown, of a new adapter or `whole` model; `data` describes its training
     data."""
-    return _CARD.render(info=info, data=data, license=license, results=_RESULTS, whole=whole)
+    facts: dict[str, object] = {
+        "on_hub": is_revision(info.base_digest),
+        "former": _is_former(info) and _FORMER,
+    }
+    facts |= {"info": info, "data": data, "license": license, "whole": whole}
+    return _CARD.render(**facts, results=_RESULTS, use=_use(info, whole))
+
+
+def _use(info: AdapterInfo, whole: bool) -> str:
+    """The example, which gives the trainer's log-probabilities with plain transformers and PEFT."""
+    load = "AutoModelForCausalLM.from_pretrained"
+    code = "from transformers import AutoModelForCausalLM, AutoTokenizer\n\n"
+    code += 'tokenizer = AutoTokenizer.from_pretrained("FOLDER")\n'
+    if whole:
+        return f'```python\n{code}model = {load}("FOLDER", dtype="float32")\n```'
+    merge = "`halo-forge model merge --model FOLDER --output MERGED` writes base and adapter as one"
+    merge += " model."
+    if _is_former(info):
+        code += f'model = {load}("MERGED", dtype="float32")'
+        return f"{merge} It fetches the 4-bit copy.\n\n```python\n{code}\n```"
+    base = json.dumps(info.base, ensure_ascii=False)
+    if is_revision(info.base_digest):
+        base = f'"{info.base_public_id}",\n    revision="{info.base_digest}"'
+    code += f'base = {load}(\n    {base},\n    dtype="float32",\n)\n'
+    code += 'model = PeftModel.from_pretrained(base, "FOLDER")'
+    return f"```python\nfrom peft import PeftModel\n{code}\n```\n\n{merge}"
+
+
+def _is_former(info: AdapterInfo) -> bool:
+    return at_revision(info.base, info.base_digest) == FORMER
+
+
+def correct_card(folder: Path) -> None:
+    """Corrects the card that an earlier version wrote for a model on the 4-bit copy: it named the
+    hub's model as the base. Other cards, and folders that cannot be written, are left alone."""
+    link = f"[{BUNDLED_HUB_ID}](https://huggingface.co/{BUNDLED_HUB_ID})\n(digest"
+    with suppress(OSError, InputError):
+        info, text = read_info(folder), (folder / "README.md").read_text()
+        if not _is_former(info) or link not in text:
+            return
+        text = text.replace(link, f"{_FORMER}\n(digest").replace(
+            f"base_model: {BUNDLED_HUB_ID}\n", ""
+        )
+        text = text.replace(f"# {BUNDLED_HUB_ID},", f"# {FORMER},")
+        use = _use(info, whole=not (folder / "adapter_config.json").is_file())
+        write_atomic(folder / "README.md", _OLD_USE.sub(lambda _: use, text, count=1))
 
 
 def add_results(folder: Path, title: str, measures: Mapping[str, str]) -> None:

@@ -2,22 +2,28 @@
 
 import json
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from safetensors import SafetensorError, safe_open
+from safetensors import safe_open
 
-from haloforge.errors import InputError, first_line
+from haloforge.model.layout import (
+    ADAPTER,
+    LORA_A,
+    LORA_B,
+    PREFIX,
+    adapted_layers,
+    shapes_in,
+    stored_names,
+    tensor_files,
+)
 
 if TYPE_CHECKING:
     from torch import Tensor
 
 MIN_KEPT = 0.9
 """The fraction of an update that must survive when merged weights are rounded."""
-WEIGHTS, INDEX = "model.safetensors", "model.safetensors.index.json"
-_ADAPTER = "adapter_model.safetensors"
-_PREFIX, _A, _B = "base_model.model.", ".lora_A.weight", ".lora_B.weight"
 # With any of these options of PEFT, an adapter does more than add one multiple of B A to matrices.
 _VARIANTS = (
     *("use_dora", "use_qalora", "use_bdlora", "lora_bias", "rank_pattern", "alpha_pattern"),
@@ -44,24 +50,6 @@ def _config(adapter: Path) -> dict[str, Any]:
     return dict(json.loads((adapter / "adapter_config.json").read_text()))
 
 
-def tensor_files(base: Path) -> dict[str, Path]:
-    """The file of each tensor of the model in `base`; empty if it has no safetensors."""
-    if (base / WEIGHTS).is_file():
-        return dict.fromkeys(_shapes(base / WEIGHTS), base / WEIGHTS)
-    if not (base / INDEX).is_file():
-        return {}
-    names = json.loads((base / INDEX).read_text())["weight_map"]
-    return {name: base / file for name, file in names.items()}
-
-
-def _shapes(path: Path) -> dict[str, list[int]]:
-    try:
-        with safe_open(path, "np") as file:
-            return {name: file.get_slice(name).get_shape() for name in file.offset_keys()}
-    except SafetensorError as error:
-        raise InputError(f"{path}: cannot be read ({first_line(error)})") from None
-
-
 @dataclass(frozen=True)
 class Update:
     """The changes that an adapter makes to its base (LoRA, Hu et al. 2021).
@@ -74,33 +62,35 @@ class Update:
     targets: Mapping[str, Path]
     scale: float
     complete: bool
+    layers: Mapping[str, str] = field(default_factory=dict)
+    """The adapter's name for each of the targets."""
 
     @classmethod
     def of(cls, base: Path, adapter: Path) -> "Update":
         """The update of the adapter in the folder `adapter`. Reads only the headers of files."""
         config, files = _config(adapter), tensor_files(base)
-        if config.get("fan_in_fan_out") or not (adapter / _ADAPTER).is_file():
+        if config.get("fan_in_fan_out") or not (adapter / ADAPTER).is_file():
             return cls(adapter, {}, 0.0, complete=False)
-        own = _shapes(adapter / _ADAPTER)
-        shapes = {
-            name: shape for path in {*files.values()} for name, shape in _shapes(path).items()
+        own, (adapted, idle) = shapes_in(adapter / ADAPTER), adapted_layers(adapter)
+        shapes = {n: shape for path in {*files.values()} for n, shape in shapes_in(path).items()}
+        layers = {
+            f"{stored}.weight": PREFIX + layer
+            for layer, stored in stored_names(adapted, files).items()
+            if (a := own.get(PREFIX + layer + LORA_A))
+            and shapes.get(f"{stored}.weight") == [own[PREFIX + layer + LORA_B][0], *a[1:]]
         }
-        targets = {
-            name: path
-            for name, path in files.items()
-            if (a := own.get(_key(name, _A)))
-            and (b := own.get(_key(name, _B)))
-            and shapes[name] == [b[0], *a[1:]]
-        }
-        complete = is_plain(adapter) and bool(targets) and 2 * len(targets) == len(own)
+        targets = {name: path for name, path in files.items() if name in layers}
+        complete = (
+            is_plain(adapter) and bool(targets) and 2 * (len(targets) + len(idle)) == len(own)
+        )
         rank = config.get("r", 1)
         scale = config.get("lora_alpha", rank) / (rank**0.5 if config.get("use_rslora") else rank)
-        return cls(adapter, targets, scale, complete)
+        return cls(adapter, targets, scale, complete, layers)
 
     def change(self, name: str, rows: int | None = None) -> "Tensor":
         """What is added to the matrix `name`, or to its first `rows`, in fp32."""
-        with safe_open(self.adapter / _ADAPTER, "pt") as file:
-            a, b = (file.get_tensor(_key(name, part)).float() for part in (_A, _B))
+        with safe_open(self.adapter / ADAPTER, "pt") as file:
+            a, b = (file.get_tensor(self.layers[name] + part).float() for part in (LORA_A, LORA_B))
         return (b[:rows] @ a).mul_(self.scale)
 
     def kept(self, dtype: str) -> float:
@@ -123,7 +113,3 @@ class Update:
             left += float((rounded * change).sum())
             whole += float(change.square().sum())
         return left / whole if whole else 1.0
-
-
-def _key(name: str, part: str) -> str:
-    return f"{_PREFIX}{name.removesuffix('.weight')}{part}"

@@ -11,7 +11,9 @@ from typing import TYPE_CHECKING
 from safetensors import safe_open
 
 from haloforge.model.accelerator import choose_accelerator
-from haloforge.model.lora import INDEX, WEIGHTS, Update, tensor_files
+from haloforge.model.layout import INDEX, WEIGHTS, tensor_files
+from haloforge.model.lora import Update
+from haloforge.model.tokenizer import load_tokenizer
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -24,8 +26,6 @@ _MAX_THREADS = 16
 def merge(base: Path, adapter: Path, folder: Path, dtype: str) -> None:
     """Merges in fp32 and saves the model in `folder` in `dtype`, 'bfloat16' or 'float32'."""
     choose_accelerator()
-    from transformers import AutoTokenizer
-
     update = Update.of(base, adapter)
     folder.mkdir(parents=True, exist_ok=True)
     with _all_cores():
@@ -35,7 +35,12 @@ def merge(base: Path, adapter: Path, folder: Path, dtype: str) -> None:
         else:
             _merge_with_peft(base, adapter, folder, dtype)
     has_own = (adapter / "tokenizer_config.json").is_file()  # PEFT's may have none
-    AutoTokenizer.from_pretrained(adapter if has_own else base).save_pretrained(folder)
+    tokenizer = load_tokenizer(adapter if has_own else base)
+    if not tokenizer.has_own_template:  # the merged model is a base like the one that it came from
+        tokenizer.chat_template = None
+    tokenizer.save_pretrained(folder)
+    for path in (*base.glob("generation_config.json"), *base.glob("*processor_config.json")):
+        shutil.copyfile(path, folder / path.name)
 
 
 @contextmanager
@@ -110,17 +115,31 @@ def _copy_configuration(base: Path, folder: Path, dtype: str) -> None:
     for section in (config, *(each for each in config.values() if isinstance(each, dict))):
         section.update({key: dtype for key in ("dtype", "torch_dtype") if key in section})
     (folder / "config.json").write_text(json.dumps(config, indent=2) + "\n")
-    for path in (*base.glob("generation_config.json"), *base.glob("*processor_config.json")):
-        shutil.copyfile(path, folder / path.name)
 
 
 def _merge_with_peft(base: Path, adapter: Path, folder: Path, dtype: str) -> None:
     """Merges any adapter that PEFT knows, with the whole model in memory in fp32."""
     import torch
+    import transformers
     from peft import PeftModel
-    from transformers import AutoModelForCausalLM
 
-    model = AutoModelForCausalLM.from_pretrained(base, dtype=torch.float32)
+    # In an engine's process `AutoConfig` gives vLLM's classes, which transformers cannot build.
+    values = json.loads((base / "config.json").read_text())
+    architecture = getattr(transformers, (values.get("architectures") or [""])[0], None)
+    own = {"config": architecture.config_class.from_dict(values)} if architecture else {}
+    model = transformers.AutoModelForCausalLM.from_pretrained(base, dtype=torch.float32, **own)
     # By default PEFT loads the adapter onto a GPU, whose memory the engine uses.
-    adapted = PeftModel.from_pretrained(model, adapter, torch_device="cpu")
-    adapted.merge_and_unload().to(getattr(torch, dtype)).save_pretrained(folder)
+    merged = PeftModel.from_pretrained(model, adapter, torch_device="cpu").merge_and_unload()
+    exact = merged.state_dict()
+    kept = {name: exact[name].clone() for name in _kept_in_fp32(base) if name in exact}
+    merged.to(getattr(torch, dtype)).save_pretrained(folder, state_dict=merged.state_dict() | kept)
+
+
+def _kept_in_fp32(base: Path) -> list[str]:
+    """The tensors in fp32 of a base that has others in a shorter type."""
+    types: dict[str, str] = {}
+    for path in {*tensor_files(base).values()}:
+        with safe_open(path, "pt") as file:
+            types |= {name: file.get_slice(name).get_dtype() for name in file.offset_keys()}
+    is_short = not {"BF16", "F16"}.isdisjoint(types.values())
+    return [name for name, kind in types.items() if is_short and kind == "F32"]

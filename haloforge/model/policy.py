@@ -2,15 +2,17 @@
 
 import json
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Literal
 
 from haloforge.errors import InputError
 from haloforge.model.adapter import INFO_FILE, find_info, read_info
+from haloforge.model.architecture import require_unquantised
 from haloforge.model.bases import Base, at_revision, files_digest, resolve_base
 from haloforge.model.merge import merge
 from haloforge.model.probe import Probe, read_probe
+from haloforge.model.tokenizer import TemplateOptions
 from haloforge.schema import digest
 from haloforge.store.remote import address_of, fetched
 
@@ -72,12 +74,17 @@ class Policy:
 
     def require_unquantised(self) -> None:
         """Raises InputError for a quantised base, which can be neither trained nor merged."""
-        if kind := self.quantised:
-            raise InputError(
-                f"model '{self.base.name}' is quantised ({kind}): "
-                "it can be sampled from, but neither trained nor merged with an adapter; take the "
-                "model that it was made from (train.load_in_4bit=true quantises that to train)"
-            )
+        require_unquantised(
+            json.loads((self.base.path / "config.json").read_text()), self.base.name
+        )
+
+    def with_template_options(self, options: TemplateOptions) -> "Policy":
+        """This policy with other values for its chat template's variables. A run with them has
+        another identity."""
+        if not options:
+            return self
+        lineage = digest(self.identity, sorted(options.items()))
+        return replace(self, base=replace(self.base, template_options=options), lineage=lineage)
 
     def require_mergeable(self) -> Path:
         """The adapter's folder. Raises InputError if there is none, or if the base is quantised."""
@@ -116,6 +123,7 @@ def resolve_policy(name: str, base_called: Callable[[str], Base] = resolve_base)
             f"{name}: trained on {info.base} with digest {info.base_digest}, but that base is now "
             f"{base.digest}; restore the base it was trained on"
         )
+    base = replace(base, template=info.chat_template or None)  # the one that it was trained with
     both = digest(base.digest, files_digest(folder))
     address = name if "://" in name else address_of(folder)
     return Policy(name, base, folder.resolve(), both, info.system, address, info.lineage)

@@ -2,6 +2,7 @@
 HuggingFaceTB/SmolLM2-135M-Instruct: &smollm2
   {model_type: llama, hidden_size: 576, intermediate_size: 1536, num_hidden_layers: 30, num_attention_heads: 9, num_key_value_heads: 3, vocab_size: 49152, max_position_embeddings: 8192, tie_word_embeddings: true}
 smollm2-135m: *smollm2
+smollm2-135m-q4: *smollm2
 Qwen/Qwen2.5-Coder-0.5B: &half
   {model_type: qwen2, hidden_size: 896, intermediate_size: 4864, num_hidden_layers: 24, num_attention_heads: 14, num_key_value_heads: 2, vocab_size: 151936, max_position_embeddings: 32768, tie_word_embeddings: true}
 Qwen/Qwen2.5-Coder-0.5B-Instruct: *half

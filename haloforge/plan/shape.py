@@ -1,23 +1,28 @@
 """The shape of a base and its size under training, from its `config.json` alone."""
 
 import json
+import math
 import os
 from functools import cache
 from importlib.resources import files
+from operator import mul
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 import yaml
 
 from haloforge.config import Settings
-from haloforge.errors import InputError, first_line
+from haloforge.errors import InputError
 from haloforge.model.adapter import find_info
+from haloforge.model.architecture import causal_config, layer_configs, require_unquantised
 from haloforge.model.bases import check_name, default_base
 from haloforge.model.lora import is_plain
 
 if TYPE_CHECKING:
     from haloforge.model.policy import Policy
     from haloforge.train.model import ModelSize
+
+_ANY_LENGTH = 2**20  # of a model without positions, such as a recurrent one
 
 
 class Shape(NamedTuple):
@@ -55,7 +60,9 @@ def shape_of(settings: Settings) -> Shape:
     if adapter is not None:
         name = find_info(adapter).base
     config, source = _find_config(name, settings.plan.architecture)
-    return _shape(name, config, source, adapter, settings)
+    shape = _shape(name, config, source, adapter, settings)
+    require_unquantised(config, name)
+    return shape
 
 
 def shape_at(policy: "Policy", settings: Settings) -> Shape:
@@ -68,26 +75,21 @@ def shape_at(policy: "Policy", settings: Settings) -> Shape:
 def _shape(
     name: str, values: dict[str, Any], source: str, adapter: Path | None, settings: Settings
 ) -> Shape:
-    from transformers import AutoConfig
-
     from haloforge.train.model import model_size
 
-    try:
-        kind = values["model_type"]  # first: a TypeError where the JSON is no object
-        rest = {key: value for key, value in values.items() if key != "model_type"}
-        config = AutoConfig.for_model(kind, **rest)
-    except (KeyError, TypeError, ValueError) as error:
-        reason = first_line(error)
-        raise InputError(f"{source}: not a config.json that transformers knows: {reason}") from None
-    text = config.get_text_config()
-    heads = text.num_attention_heads
+    config = causal_config(values, source)
+    text, layers = config.get_text_config(), layer_configs(config)
+    heads = layers[0].num_attention_heads
+    kv_heads = [getattr(each, "num_key_value_heads", None) or heads for each in layers]
+    sizes = [getattr(each, "head_dim", None) or text.hidden_size // heads for each in layers]
     return Shape(
         name=name,
         source=source,
         size=model_size(config, adapter, settings.train),
         heads=heads,
-        kv_heads=getattr(text, "num_key_value_heads", None) or heads,
-        head_dim=getattr(text, "head_dim", None) or text.hidden_size // heads,
+        kv_heads=min(kv_heads),
+        # If layers differ, this is the size that gives their KV cache in sum.
+        head_dim=math.ceil(sum(map(mul, kv_heads, sizes)) / len(layers) / min(kv_heads)),
         max_positions=_positions(text),
         merged_whole=adapter is not None and not is_plain(adapter),
     )
@@ -95,7 +97,10 @@ def _shape(
 
 def _positions(text: Any) -> int:
     """The longest context, as vLLM works it out: RoPE scaling extends that of the configuration."""
-    known, rope = text.max_position_embeddings, getattr(text, "rope_parameters", None) or {}
+    known, rope = (
+        getattr(text, "max_position_embeddings", None) or _ANY_LENGTH,
+        getattr(text, "rope_parameters", None) or {},
+    )
     kind = rope.get("rope_type")
     if kind == "yarn":
         known = rope.get("original_max_position_embeddings") or known

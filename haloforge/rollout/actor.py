@@ -66,7 +66,10 @@ class EngineActor:
         (`max_num_seqs`). `place` is its rank among the engines of its node, and their number; it
         asks Ray if None."""
         await self._fetch_again()
-        self._running(place)
+        is_new = self._engine is None
+        engine = self._running(place)
+        if is_new and self._started["kind"] == "vllm":
+            await engine.try_out()
         return self._started
 
     async def generate(self, prompt: Prompt, sampling: Sampling, policy: Policy) -> dict[str, Any]:

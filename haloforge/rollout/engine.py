@@ -17,6 +17,7 @@ from haloforge.verify.blocks import OPENS_REASONING, REASONED
 
 ENGINE_DIED = (RayActorError, OutOfMemoryError, ActorUnschedulableError)
 """Ray's errors for a call to an engine that died, or cannot be placed again."""
+NOT_ON_CPU = "vLLM cannot run this model on this CPU"
 FENCE = "```"
 # A closing fence on a line of its own. A fence that opens a block without a language looks the
 # same; see `block_is_open`.
@@ -91,6 +92,8 @@ class Engine(Protocol):
     """The type that it computes in, such as 'bfloat16'."""
     sleep_drops_weights: bool = False
     """If set, `take` must follow every `wake`."""
+    keeps_marks: bool = False
+    """Whether completions keep their special tokens (see `reasons_in_marks`)."""
 
     @property
     def dead(self) -> bool:
@@ -106,11 +109,15 @@ class Engine(Protocol):
         return list(self.tokenizer.encode(text, add_special_tokens=False))
 
     def decode(self, token_ids: list[int]) -> str:
-        """The text of tokens, without special ones."""
-        return str(self.tokenizer.decode(token_ids, skip_special_tokens=True))
+        """The text of tokens, without special ones unless the model reasons in them."""
+        return str(self.tokenizer.decode(token_ids, skip_special_tokens=not self.keeps_marks))
 
     async def score(self, token_ids: list[int]) -> list[float]:
         """The loaded policy's log-probability of each token but the first."""
+
+    async def try_out(self) -> None:
+        """Raises ResourceError if the engine has started but cannot run its model."""
+        return
 
     async def take(self, policy: Policy) -> None:
         """Loads `policy`; no request may be in flight."""
@@ -123,6 +130,13 @@ class Engine(Protocol):
 
     async def stop(self) -> None:
         """Ends the engine's processes."""
+
+
+def reasons_in_marks(tokenizer: Any) -> bool:
+    """Whether special tokens mark the model's reasoning, which would look like its answer if they
+    were dropped in decoding."""
+    marks = [each.content for each in tokenizer.added_tokens_decoder.values() if each.special]
+    return any(mark == "<|channel|>" or REASONED.fullmatch(mark) for mark in marks)
 
 
 def engine_kind(settings: RolloutSettings) -> str:
@@ -146,6 +160,6 @@ def block_is_open(text: str, reasoning: str = "") -> bool:
     return fences % 2 == 1
 
 
-def computed_dtype(asked: str, on_cpu: bool) -> str:
-    """The dtype that an engine uses where `asked` is set: a CPU may be slow in bfloat16."""
-    return "float32" if asked == "bfloat16" and on_cpu and not cpu_has_bf16() else asked
+def computed_dtype(asked: str, on_cpu: bool, upcast: bool = True) -> str:
+    """The dtype that an engine uses if `asked` is set: a CPU may be slow in bfloat16."""
+    return "float32" if asked == "bfloat16" and on_cpu and upcast and not cpu_has_bf16() else asked

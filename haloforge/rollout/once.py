@@ -12,9 +12,9 @@ def answer_once(base: Base, problem: Problem, system: str | None, max_tokens: in
     import torch
 
     choose_accelerator()
-    from transformers import AutoModelForCausalLM, AutoTokenizer
+    from transformers import AutoModelForCausalLM
 
-    tokenizer = AutoTokenizer.from_pretrained(base.path)
+    tokenizer = base.tokenizer()
     model = AutoModelForCausalLM.from_pretrained(base.path, dtype=torch.float32)
     start = answer_start(problem, tokenizer)
     ids = torch.tensor([render_prompt(tokenizer, problem.turns(system), start)])

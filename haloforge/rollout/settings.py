@@ -59,6 +59,9 @@ class RolloutSettings(Section):
     check_policy: bool = True
     """After loading a policy, compare the engine's log-probabilities on a short fixed text with the
     trainer's, and stop if the policy has no effect or the wrong effect."""
+    upcast_on_cpu: bool = True
+    """Compute in float32 on a CPU without bfloat16 instructions, which is faster. vLLM needs false
+    there for linear attention and for gpt-oss."""
 
 
 class Sampling(BaseModel):

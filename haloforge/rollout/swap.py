@@ -53,7 +53,7 @@ def choose_swap(
         return Swap(changed(policy_swap="lora"))
     if adapter is None or policy.quantised:
         return Swap(changed())
-    dtype = computed_dtype(settings.dtype, on_cpu=not on_gpu)
+    dtype = computed_dtype(settings.dtype, not on_gpu, settings.upcast_on_cpu)
     kept = Update.of(policy.base.path, adapter).kept(dtype)
     if kept >= MIN_KEPT:
         return Swap(changed())

@@ -20,6 +20,7 @@ from haloforge.rollout.engine import (
     Prompt,
     block_is_open,
     computed_dtype,
+    reasons_in_marks,
 )
 from haloforge.rollout.merged import weights_of
 from haloforge.rollout.settings import MAX_NUM_SEQS, Sampling
@@ -41,7 +42,6 @@ class TransformersEngine(Engine):
     def __init__(self, spec: EngineSpec) -> None:
         os.environ["OMP_NUM_THREADS"] = str(max(1, len(spec.cores)))
         import torch
-        from transformers import AutoTokenizer
 
         if spec.cores:
             torch.set_num_threads(len(spec.cores))
@@ -52,9 +52,11 @@ class TransformersEngine(Engine):
         self._spec = spec
         self.max_num_seqs = spec.settings.max_num_seqs or MAX_NUM_SEQS
         self._device = "cuda" if torch.cuda.is_available() else "cpu"
-        self.dtype = computed_dtype(spec.settings.dtype, self._device == "cpu")
+        on_cpu = self._device == "cpu"
+        self.dtype = computed_dtype(spec.settings.dtype, on_cpu, spec.settings.upcast_on_cpu)
         self._model = self._load(spec.base.path)
-        self.tokenizer = AutoTokenizer.from_pretrained(spec.base.path)
+        self.tokenizer = spec.base.tokenizer()
+        self.keeps_marks = reasons_in_marks(self.tokenizer)
         self._waiting: list[_Request] = []
         self._worker: asyncio.Task[None] | None = None
 

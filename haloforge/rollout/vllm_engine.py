@@ -1,18 +1,18 @@
 """The vLLM engine: continuous batching, prefix caching, and weights replaced in place."""
 
+import asyncio
+import math
 import os
-import re
-import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from pathlib import Path
 from typing import Any
 from uuid import uuid4
 
-import ray
-
 from haloforge.errors import InfraError, ResourceError, first_line
+from haloforge.model.architecture import text_values
+from haloforge.model.layout import as_stored
 from haloforge.model.policy import Policy
+from haloforge.model.tokenizer import tokenizer_folder
 from haloforge.rollout.cpu_norms import CPU_NORMS
 from haloforge.rollout.cpu_sampler import CPU_ENGINE_VARIABLE
 from haloforge.rollout.engine import (
@@ -23,16 +23,26 @@ from haloforge.rollout.engine import (
     Prompt,
     block_is_open,
     computed_dtype,
+    reasons_in_marks,
 )
 from haloforge.rollout.lifetime import BIND_VARIABLE
 from haloforge.rollout.merged import weights_of
 from haloforge.rollout.settings import MAX_NUM_SEQS, Sampling
 from haloforge.rollout.swap import LORA_RANKS
+from haloforge.rollout.vllm_failures import cause_in as cause_in
+from haloforge.rollout.vllm_failures import (
+    is_of_the_model,
+    logged_cause,
+    not_on_cpu,
+    require_cpu_kernels,
+    why_not_started,
+)
 
 CPU_KV_CACHE_GB = 1.0
 # vLLM refuses to start unless this share of the GPU is free. With a fixed size of the KV cache it
 # has no other effect.
 _ANY_SHARE = 0.01
+_OTHER_ENGINE = "set rollout.engine=transformers"
 
 
 class VllmEngine(Engine):
@@ -43,12 +53,18 @@ class VllmEngine(Engine):
 
         on_cpu = not torch.cuda.is_available()
         prepare_process(spec.cores if on_cpu else None)
+        given = engine_arguments(spec, on_cpu)
+        if on_cpu:
+            config = text_values(spec.base.path)
+            require_cpu_kernels(config, given["dtype"], spec.lora_rank > 0, _OTHER_ENGINE)
         from vllm import AsyncEngineArgs
         from vllm.usage.usage_lib import UsageContext
         from vllm.v1.engine.async_llm import AsyncLLM
 
         arguments = AsyncEngineArgs(
-            **engine_arguments(spec, on_cpu), logprobs_mode="processed_logprobs"
+            **given,
+            tokenizer=str(tokenizer_folder(spec.base.path, spec.base.digest)),
+            logprobs_mode="processed_logprobs",
         )
         try:
             # As in vLLM's offline class: larger steps, since latency does not matter.
@@ -56,8 +72,10 @@ class VllmEngine(Engine):
                 self._llm = AsyncLLM.from_engine_args(
                     arguments, usage_context=UsageContext.LLM_CLASS
                 )
-        except (RuntimeError, ValueError, MemoryError) as error:
-            reason = _reason(error)
+        except (RuntimeError, ValueError, MemoryError, AssertionError, ImportError) as error:
+            reason = why_not_started(error)
+            if on_cpu and is_of_the_model(reason):
+                raise ResourceError(not_on_cpu(reason, _OTHER_ENGINE)) from error
             if "memory" in reason.lower():
                 reason += (
                     "; what it takes follows from rollout.kv_cache_gb, rollout.max_model_len and "
@@ -68,7 +86,9 @@ class VllmEngine(Engine):
                 "logs)"
             ) from error
         self.max_num_seqs = self._llm.vllm_config.scheduler_config.max_num_seqs
-        self.tokenizer = self._llm.get_tokenizer()
+        self.tokenizer = spec.base.tokenizer()
+        self.keeps_marks = reasons_in_marks(self.tokenizer)
+        self._on_cpu = on_cpu
         self._stop_token_ids = list(spec.stop_token_ids)
         self._base_digest = spec.base.digest
         self.dtype = arguments.dtype
@@ -93,6 +113,12 @@ class VllmEngine(Engine):
             output = await self._complete(prompt.token_ids + tokens, params, on_first_token)
             on_first_token = None
             text += output.text
+            if (
+                self.keeps_marks
+                and output.token_ids
+                and output.token_ids[-1] in self._stop_token_ids
+            ):
+                text = text.removesuffix(self.decode(list(output.token_ids[-1:])))
             tokens += output.token_ids
             if logprobs is not None:
                 by_position = zip(output.token_ids, output.logprobs, strict=True)
@@ -116,6 +142,8 @@ class VllmEngine(Engine):
             stop_token_ids=self._stop_token_ids,
             stop=[FENCE_LINE] if at_fence else list(own_stop or ()) or None,
             include_stop_str_in_output=at_fence,
+            skip_special_tokens=not self.keeps_marks,
+            spaces_between_special_tokens=False,
             logprobs=0 if sampling.logprobs else None,
             output_kind=RequestOutputKind.FINAL_ONLY,
         )
@@ -142,6 +170,18 @@ class VllmEngine(Engine):
     async def score(self, token_ids: list[int]) -> list[float]:
         return await prompt_logprobs(self._llm, token_ids, self._adapter)
 
+    async def try_out(self) -> None:
+        """vLLM warms a model up on a GPU, but on a CPU a missing kernel fails at the first
+        request."""
+        if self._on_cpu:
+            try:
+                scores = await self.score([1, 2])
+            except Exception as error:  # whatever the kernel raised
+                cause = logged_cause() or first_line(error)
+                raise ResourceError(not_on_cpu(cause, _OTHER_ENGINE)) from error
+            if any(map(math.isnan, scores)):  # as when the checkpoint lacks a layer's weights
+                raise ResourceError(not_on_cpu("it computes NaN", _OTHER_ENGINE))
+
     async def take(self, policy: Policy) -> None:
         """Loads merged weights into the running engine, or the adapter beside the base."""
         if self._lora_rank:
@@ -149,6 +189,8 @@ class VllmEngine(Engine):
             return
         async with weights_of(policy, self.dtype) as folder:
             await self._llm.collective_rpc("reload_weights", kwargs={"weights_path": str(folder)})
+        if self._on_cpu:
+            await self._llm.collective_rpc("repack_experts")
         if not await self._llm.reset_prefix_cache():
             raise InfraError("vLLM kept its prefix cache: requests were in flight during a swap")
 
@@ -168,7 +210,10 @@ class VllmEngine(Engine):
         if policy.adapter is not None:
             # vLLM loads each id only once, and its prefix cache depends on the name.
             self._adapters += 1
-            adapter = LoRARequest(policy.digest, self._adapters, str(policy.adapter))
+            folder = await asyncio.to_thread(
+                as_stored, policy.base.path, policy.adapter, policy.digest
+            )
+            adapter = LoRARequest(policy.digest, self._adapters, str(folder))
             await self._llm.add_lora(adapter)
             self._adapter = adapter
 
@@ -232,35 +277,16 @@ def _only_on(cores: Sequence[int]) -> Iterator[None]:
         os.sched_setaffinity(0, before)
 
 
-# The error that ended one of vLLM's processes, in its log, unless it points to another process.
-_CAUSE = re.compile(r"ERROR .*?\] ((?:\w+\.)*\w*(?:Error|Exception): (?!.*See (?:stack|root)).+)")
-_LOG_S = 1.0
-
-
-def _reason(error: Exception) -> str:
-    """Why vLLM does not start, in one line; its processes write that only to this actor's log."""
-    message = first_line(error)
-    if "See root cause above" not in message:
-        return message
-    time.sleep(_LOG_S)  # until Ray's thread has written the log
-    log = Path(ray._private.worker.global_worker.get_out_file_path())
-    return cause_in(log.read_text(errors="replace")) or message
-
-
-def cause_in(log: str) -> str | None:
-    """The error of the last process of vLLM that failed, None if the log has none."""
-    return next(reversed(_CAUSE.findall(log)), None)
-
-
 def engine_arguments(spec: EngineSpec, on_cpu: bool) -> dict[str, Any]:
     """The arguments of vLLM's `AsyncEngineArgs` for an engine of `spec`."""
     settings = spec.settings
     kv_cache_gb = settings.kv_cache_gb or (CPU_KV_CACHE_GB if on_cpu else None)
     # vLLM turns this on if it finds any `nvcc`, but an old CUDA toolkit cannot compile the kernel.
     unfused = {"pass_config": {"fuse_allreduce_rms": False}}
-    return {
+    config = text_values(spec.base.path)
+    arguments = {
         "model": str(spec.base.path),
-        "dtype": computed_dtype(settings.dtype, on_cpu),
+        "dtype": computed_dtype(settings.dtype, on_cpu, settings.upcast_on_cpu),
         "max_model_len": settings.max_model_len,
         "max_num_seqs": settings.max_num_seqs or (MAX_NUM_SEQS if on_cpu else None),
         "tensor_parallel_size": settings.tensor_parallel,
@@ -277,9 +303,22 @@ def engine_arguments(spec: EngineSpec, on_cpu: bool) -> dict[str, Any]:
         "generation_config": "vllm",  # ignore the model's own top_p and penalties
         "enable_lora": spec.lora_rank > 0,
         "max_lora_rank": lora_capacity(spec.lora_rank),
+        "language_model_only": True,  # no memory or time goes to a vision tower
+        # Beside Mistral's own files vLLM would prefer those, which training does not use.
+        "tokenizer_mode": "hf",
+        "config_format": "hf",
         **({"gpu_memory_utilization": _ANY_SHARE} if kv_cache_gb and not on_cpu else {}),
         **({"compilation_config": unfused} if settings.tensor_parallel > 1 else {}),
     }
+    if on_cpu:
+        arguments["worker_extension_cls"] = "haloforge.rollout.cpu_experts.RepackExperts"
+    if on_cpu and config.get("kv_lora_rank"):
+        # Latent attention rotates a slice of each head, which the CPU's kernel misreads.
+        arguments["compilation_config"] = {"custom_ops": ["-rotary_embedding"]}
+    if config.get("num_kv_shared_layers"):
+        # vLLM demands a norm for the keys of layers that have none, and transformers saves none.
+        arguments["model_loader_extra_config"] = {"enable_weights_track": False}
+    return arguments
 
 
 def lora_capacity(rank: int) -> int:

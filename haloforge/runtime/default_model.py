@@ -6,7 +6,9 @@ from pathlib import Path
 
 import yaml
 
-from haloforge.model.bases import default_base, is_revision
+from haloforge.model.bases import BUNDLED, default_base, is_revision, resolve_base
+from haloforge.model.former import FORMER, FORMER_DIGEST
+from haloforge.model.policy import Policy, resolve_policy
 from haloforge.store.layout import IDENTITY
 
 FORMER_GPU_DEFAULT = "Qwen/Qwen2.5-Coder-7B"
@@ -18,6 +20,18 @@ def default_model(gpus: bool, run: Path | None) -> tuple[str, str]:
     if gpus and run is not None and began_with_former_default(run):
         return FORMER_GPU_DEFAULT, f"Base model {FORMER_GPU_DEFAULT}, with which this run began."
     return default_base(gpus)
+
+
+def policy_of_run(name: str, run: Path | None) -> Policy:
+    """The policy called `name`. For a run that began in the folder `run` when `smollm2-135m` meant
+    a 4-bit copy, it still does."""
+    if name == BUNDLED and run is not None:
+        for path in (run / IDENTITY, *run.glob(f"*/{IDENTITY}"), *run.glob(f"*/*/{IDENTITY}")):
+            with suppress(OSError, ValueError, KeyError, TypeError):
+                is_archive = ".old-" in str(path.relative_to(run))
+                if not is_archive and json.loads(path.read_text())["policy"] == FORMER_DIGEST:
+                    return resolve_policy(name, lambda _: resolve_base(FORMER))
+    return resolve_policy(name)
 
 
 def began_with_former_default(run: Path) -> bool:

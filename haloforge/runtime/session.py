@@ -1,11 +1,6 @@
 """A run's connection to Ray, its placement, and its engines, which start when first needed."""
 
-import logging
-import os
-import shlex
 import signal
-import socket
-import sys
 import threading
 import traceback
 from collections.abc import Sequence
@@ -19,34 +14,28 @@ import ray
 from haloforge.config import Settings
 from haloforge.console.progress import Report
 from haloforge.console.quiet import (
-    cluster_errors_to_stderr,
-    loggers_to_files,
     native_stderr_to,
-    quiet_ray_data,
 )
-from haloforge.errors import InputError, ResourceError, first_line
+from haloforge.errors import ResourceError
 from haloforge.model.bases import Base, same_form
+from haloforge.model.card import correct_card
 from haloforge.model.lora import is_plain
-from haloforge.model.policy import Policy, resolve_policy
-from haloforge.model.precision import torch_build
+from haloforge.model.policy import Policy
 from haloforge.observe.observer import Observer
 from haloforge.placement import Fleet, Part, Placement
-from haloforge.rollout.engine import computed_dtype
+from haloforge.rollout.engine import NOT_ON_CPU, computed_dtype
 from haloforge.rollout.pool import EnginePool
 from haloforge.rollout.swap import Swap, choose_swap
-from haloforge.runtime.default_model import default_model
-from haloforge.runtime.driver import LOADED
+from haloforge.runtime.connection import connect, log_folder
+from haloforge.runtime.connection import ray_logs as ray_logs
+from haloforge.runtime.default_model import default_model, policy_of_run
 from haloforge.runtime.nodes import Nodes
 from haloforge.runtime.placement_line import placement_line
-from haloforge.runtime.private_ray import private_ray
 from haloforge.tasks.chat import end_of_turn_ids
 from haloforge.train.settings import NEEDS_OF_4BIT
 
 if TYPE_CHECKING:
     from transformers import PreTrainedTokenizerBase
-
-_CONNECT_S = 10.0
-_logs: list[Path] = []
 
 
 class Session:
@@ -71,6 +60,7 @@ class Session:
         self.resumes: Path | None = None
         self.expected_rank = 0
         self.ran_out_of_memory = False
+        self.told_adapted = False
         self._trains = trains
         self._nodes = Nodes(settings, self.report, trains)
         self._pool: EnginePool | None = None
@@ -79,17 +69,18 @@ class Session:
         self._rollout = settings.rollout  # as the engines were started
         self._swaps: dict[str, Swap] = {}  # by the digest of a policy
         self._without_lora: set[str] = set()  # digests of bases to which vLLM applies no adapter
+        self._without_vllm: set[str] = set()  # and of those that it cannot run on this CPU
         self._closing = ExitStack()
-        self._tokenizers: dict[str, tuple[PreTrainedTokenizerBase, bool]] = {}
+        self._tokenizers: dict[tuple[str, str | None, str], PreTrainedTokenizerBase] = {}
         self._placement: Placement | None = None
         self._fitting: set[tuple[str, bool, Part]] = set()
 
     def __enter__(self) -> Self:
         with ExitStack() as closing:
-            self.private = _connect(self.settings, self.report, closing)
+            self.private = connect(self.settings, self.report, closing)
             if threading.current_thread() is threading.main_thread():
                 signal.signal(signal.SIGTERM, self._terminated)  # Ray set a handler of its own
-            closing.enter_context(native_stderr_to(_log_folder() / "haloforge.err"))
+            closing.enter_context(native_stderr_to(log_folder() / "haloforge.err"))
             closing.enter_context(self.report.open())
             closing.callback(ray.shutdown)
             closing.callback(self._nodes.release)
@@ -194,23 +185,22 @@ class Session:
             name, why = default_model(self._nodes.gpus(), self.resumes)
             self.settings = self.settings.model_copy(update={"model": name})  # for config.yaml
             self.report.say(why)
-        return resolve_policy(name)
+        policy = policy_of_run(name, self.resumes)
+        if policy.folder is not None:
+            correct_card(policy.folder)
+        return policy.with_template_options(self.settings.chat_template_kwargs)
 
     def tokenizer(self, base: Base) -> "PreTrainedTokenizerBase":
         """The tokenizer of `base`, loaded once."""
-        if base.digest not in self._tokenizers:
-            from transformers import AutoTokenizer
-
-            tokenizer = AutoTokenizer.from_pretrained(base.path)
-            # `ensure_template` may set one later.
-            self._tokenizers[base.digest] = tokenizer, bool(tokenizer.chat_template)
-        return self._tokenizers[base.digest][0]
+        options = {**base.template_options, **self.settings.chat_template_kwargs}
+        if (key := (base.digest, base.template, str(options))) not in self._tokenizers:
+            self._tokenizers[key] = replace(base, template_options=options).tokenizer()
+        return self._tokenizers[key]
 
     def chats_with(self, policy: Policy) -> bool:
         """Whether `policy` expects conversations: an adapter does, and so does a base whose
         tokenizer came with a chat template."""
-        self.tokenizer(policy.base)
-        return policy.adapter is not None or self._tokenizers[policy.base.digest][1]
+        return policy.adapter is not None or self.tokenizer(policy.base).has_own_template
 
     def engines(self, policy: Policy) -> EnginePool:
         """The engines, ready to sample from `policy`; started where they do not run on its base."""
@@ -289,6 +279,8 @@ class Session:
 
     def _start_engines(self, policy: Policy) -> EnginePool:
         place, base, (rollout, reason) = self.placement, policy.base, self._swap(policy)
+        if base.digest in self._without_vllm:
+            rollout = rollout.model_copy(update={"engine": "transformers"})
         self.check_memory(policy, "engines")
         if reason:
             self.report.say(f"engines: {reason}")
@@ -299,13 +291,21 @@ class Session:
             pool = EnginePool.start(base, rollout, stop_ids, place, self._lora_rank)
         except ResourceError as error:
             chosen = rollout.policy_swap == "lora" != self.settings.rollout.policy_swap
-            if not (chosen and "does not support LoRA" in str(error)):
+            if chosen and "does not support LoRA" in str(error):
+                self.report.say(f"engines: vLLM applies no adapter to {base.name}, so it is merged")
+                self._without_lora.add(base.digest)
+                self._swaps.clear()
+            elif rollout.engine == "auto" and NOT_ON_CPU in str(error):
+                why = str(error).partition("; ")[0]
+                self.report.say(f"engines: {why}; transformers generates instead, more slowly")
+                self._without_vllm.add(base.digest)
+            else:
                 raise
-            self.report.say(f"engines: vLLM applies no adapter to {base.name}, so they are merged")
-            self._without_lora.add(base.digest)
-            self._swaps.clear()
             return self._start_engines(policy)
-        if computed_dtype(rollout.dtype, on_cpu=not place.gpus_per_engine) != rollout.dtype:
+        if (
+            computed_dtype(rollout.dtype, not place.gpus_per_engine, rollout.upcast_on_cpu)
+            != rollout.dtype
+        ):
             self.report.say(
                 f"engines: this CPU has no instructions for {rollout.dtype}, so they compute in "
                 "float32"
@@ -327,70 +327,3 @@ class Session:
         """How the run uses the GPUs and CPUs that Ray has, in a line."""
         rows, verifiers = self.settings.train.batch_size, self.fleet.max_actors
         return placement_line(self.placement, pool.max_num_seqs, verifiers, rows)
-
-
-def _connect(settings: Settings, report: Report, closing: ExitStack) -> bool:
-    """Joins the cluster that is named, or starts a private Ray, which ends with `closing`; True for
-    a private one."""
-    loggers_to_files()
-    cluster_errors_to_stderr()
-    address = settings.ray.address or os.environ.get("RAY_ADDRESS")
-    if address is not None and address.startswith(("http://", "https://")):
-        address = os.environ.get("RAY_ADDRESS", "")  # of the cluster that a job runs on
-        if not address or "://" in address:
-            raise InputError(
-                f"{settings.ray.address or address} is a job server: send the stage there with "
-                "`halo-forge submit`, or give the address of the cluster itself (host:6379)"
-            )
-    options: dict[str, Any] = {"log_to_driver": False, "logging_level": logging.ERROR}
-    token = "ray get-auth-token"
-    if address is not None:
-        _check_reachable(address)
-    try:
-        if address is not None:
-            context = ray.init(address, **options)
-        else:
-            options["num_cpus"] = settings.ray.num_cpus
-            options["object_store_memory"] = settings.ray.object_store_mb * 2**20
-            if torch_build()[1] is None:
-                options["num_gpus"] = 0  # Ray would count them, and trainers would use NCCL
-                if LOADED.exists():
-                    report.say(
-                        "this torch is the CPU build, so nothing runs on the GPU: "
-                        "`make clean venv STACK=gpu` installs the other"
-                    )
-            python = shlex.quote(sys.executable)
-            if python != sys.executable:  # Ray gives the path unquoted to the trainers' shell
-                options["runtime_env"] = {"py_executable": python}
-            context, file = closing.enter_context(private_ray(**options))
-            token = f"cat {shlex.quote(str(file))}"
-    except Exception as error:  # on a busy machine Ray raises errors of any class
-        raise ResourceError(
-            f"no Ray at {address or 'this machine'}: {first_line(error)}"
-        ) from error
-    quiet_ray_data()
-    where = f"http://{context.dashboard_url}" if context.dashboard_url else "not available"
-    report.say(f"Ray dashboard: {where} (its token: {token})")
-    _logs.append(_log_folder())
-    report.say(f"Ray and engine logs: {_logs[-1]}")
-    return address is None
-
-
-def _check_reachable(address: str) -> None:
-    """Raises ResourceError where nothing listens at `address`: Ray itself would try for minutes."""
-    host, _, port = address.removeprefix("ray://").rpartition(":")
-    if not (host and port.isdigit()):
-        return  # such as 'auto'
-    try:
-        socket.create_connection((host, int(port)), _CONNECT_S).close()
-    except OSError as error:
-        raise ResourceError(f"no Ray at {address}: {error.strerror or error}") from None
-
-
-def ray_logs() -> Path | None:
-    """The logs of the Ray that this process used last; None where it used none."""
-    return _logs[-1] if _logs else None
-
-
-def _log_folder() -> Path:
-    return Path(ray._private.worker._global_node.get_logs_dir_path())

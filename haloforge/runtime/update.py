@@ -68,6 +68,12 @@ def update_policy(
             f"{title}: steps of {plan.batch_size} rows on {workers} workers, as {len(rows):,} rows "
             "make enough of them; train.batch_size sets another size"
         )
+    template = ensure_template(session.tokenizer(policy.base))
+    if not session.told_adapted:
+        session.told_adapted = True
+        size = shape_at(policy, session.settings.model_copy(update={"train": settings})).size
+        trained = f"{size.trained:,} of {size.parameters:,} parameters"
+        session.report.say(f"{title}: trains {trained} ({size.adapted})")
     session.observer.trainers(workers)
     with session.report.stage(title, plan.num_steps, "steps") as progress:
         shown = 0
@@ -98,6 +104,7 @@ def update_policy(
                 places_of(policy, *([sampler] if sampler else [])),
                 objective,
                 (sampler.base.path, sampler.adapter) if sampler else None,
+                template,
             )
 
         fastest = tuned(session, policy, settings, place)
@@ -123,7 +130,7 @@ def update_policy(
         parent=policy.digest,
         lineage=lineage,
         system=system,
-        chat_template=ensure_template(session.tokenizer(policy.base)),
+        chat_template=template,
         config=session.settings.model_dump(mode="json"),
         training={"rows": len(rows), "batch_size": plan.batch_size, **training, **(facts or {})},
         versions=installed_versions(),

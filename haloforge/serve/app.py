@@ -12,16 +12,19 @@ from haloforge import __version__
 from haloforge.config import Settings, load_settings
 from haloforge.console.progress import Report
 from haloforge.errors import InputError
+from haloforge.model.architecture import text_values
 from haloforge.model.bases import Base
+from haloforge.model.tokenizer import load_tokenizer
 from haloforge.placement import Placement, fleet
 from haloforge.rollout.engine import EngineSpec
 from haloforge.rollout.settings import MAX_NUM_SEQS
 from haloforge.rollout.vllm_engine import engine_arguments, lora_capacity
+from haloforge.rollout.vllm_failures import require_cpu_kernels, require_importable
 from haloforge.runtime.nodes import Nodes
 from haloforge.schema import digest
 from haloforge.serve.catalogue import Catalogue
 from haloforge.serve.ingress import Ingress, ServedBase, digest_of, http_app, with_routes
-from haloforge.serve.server import AdapterServer
+from haloforge.serve.server import MERGED, AdapterServer
 from haloforge.serve.verified import Judge
 from haloforge.tasks.chat import end_of_turn_ids, ensure_template
 
@@ -126,15 +129,16 @@ def llm_config(
 ) -> tuple[LLMConfig, list[int]]:
     """How Ray Serve starts an engine of `base`, for adapters up to `lora_rank` (0: for none), and
     the tokens that end its answers."""
-    from transformers import AutoTokenizer
-
     chosen, on_cpu = settings.serve, not room.gpus_per_engine
     at_once = settings.rollout.max_num_seqs or MAX_NUM_SEQS
     rollout = settings.rollout.model_copy(update={"max_num_seqs": at_once})
-    tokenizer = AutoTokenizer.from_pretrained(base.path)
+    tokenizer = load_tokenizer(base.path, base.template, settings.chat_template_kwargs)
     stop_ids = end_of_turn_ids(tokenizer)
     spec = EngineSpec(base, rollout, tuple(stop_ids), lora_rank=lora_rank)
     arguments = engine_arguments(spec, on_cpu)
+    if on_cpu:
+        require_cpu_kernels(text_values(base.path), arguments["dtype"], lora_rank > 0, MERGED)
+        require_importable(base.path)
     # Ray Serve sets the model itself, and uses the engine's statistics for its metrics.
     for own in ("model", "seed", "disable_log_stats"):
         del arguments[own]

@@ -4,7 +4,7 @@ import re
 import threading
 import time
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import NamedTuple
 
@@ -150,7 +150,10 @@ class Catalogue:
             base = served.policy.base
             name = self._base_name(base, bases)
             same = at_revision(base.name, base.digest)
-            known = bases.setdefault(name, resolve_policy(same, self._base))
+            own = replace(
+                resolve_policy(same, self._base), base=base
+            )  # with the adapter's template
+            known = bases.setdefault(name, own)
             if known.digest != base.digest:
                 raise InputError(
                     f"model '{served.name}': its base is not the '{name}' of the others"

@@ -13,26 +13,33 @@ from collections import defaultdict
 from functools import partial
 from pathlib import Path
 
-import ray
 from ray import serve
 from ray.llm._internal.serve.core.configs.llm_config import DiskMultiplexConfig
 from ray.llm._internal.serve.engines.vllm import vllm_models
 from ray.serve.llm import LLMConfig
 from ray.serve.llm.deployment import LLMServer
 
-from haloforge.errors import HaloforgeError, InfraError, InputError
+from haloforge.errors import HaloforgeError, InfraError, InputError, first_line
+from haloforge.model.layout import as_stored
 from haloforge.model.places import base_on_this_node, on_this_node
 from haloforge.model.policy import Policy
 from haloforge.model.probe import PolicyCheck, Probe
+from haloforge.model.tokenizer import tokenizer_folder
 from haloforge.rollout.settings import SKIP_CHECK
-from haloforge.rollout.vllm_engine import cause_in, prepare_process, prompt_logprobs
+from haloforge.rollout.vllm_engine import prepare_process, prompt_logprobs
+from haloforge.rollout.vllm_failures import (
+    is_of_the_model,
+    logged_cause,
+    not_on_cpu,
+    why_not_started,
+)
 from haloforge.serve.catalogue import Catalogue
 from haloforge.serve.replica import RefusedError as RefusedError
 from haloforge.serve.replica import stay_on_loopback
 
 _logger = logging.getLogger("ray.serve.haloforge")
 _UNAVAILABLE = 503
-_LOG_S = 1.0
+MERGED = "serve what `halo-forge model merge` writes"
 
 
 class AdapterServer(LLMServer):
@@ -59,6 +66,8 @@ class AdapterServer(LLMServer):
         llm_config.get_or_create_callback().ctx.run_init_node = False  # the model is here
         # With one seed all replicas would give the same answers.
         llm_config.update_engine_kwargs(seed=secrets.randbelow(2**31))
+        if (own := tokenizer_folder(here.path, here.digest)) != here.path:
+            llm_config.update_engine_kwargs(tokenizer=str(own))
         catalogue = Catalogue(sources, {llm_config.model_id: base})
         self._loading: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
         self._base, self._catalogue, self._checks_policies = base, catalogue, check_policy
@@ -66,12 +75,20 @@ class AdapterServer(LLMServer):
         loader = partial(AdapterLoader, catalogue, lora_rank)
         try:
             await super().__init__(llm_config, model_downloader=loader)
-        except RuntimeError as error:
+        except (RuntimeError, ValueError) as error:
             # Ray Serve reports only the last line, and vLLM's only refers to the log.
-            await asyncio.sleep(_LOG_S)  # Ray writes the log in another thread
-            log = Path(ray._private.worker.global_worker.get_out_file_path())
-            cause = cause_in(log.read_text(errors="replace"))
-            raise RuntimeError(cause or str(error)) from error
+            reason = await asyncio.to_thread(why_not_started, error)
+            refused = on_cpu and is_of_the_model(reason)
+            raise RuntimeError(not_on_cpu(reason) if refused else reason) from error
+        if on_cpu:  # a kernel that is missing there fails only at the first request
+            await self._try_out(lora_rank)
+
+    async def _try_out(self, lora_rank: int) -> None:
+        try:
+            await prompt_logprobs(self.engine._engine_client, [1, 2], None)
+        except Exception as error:  # whatever the kernel raised
+            cause = await asyncio.to_thread(logged_cause) or first_line(error)
+            raise RuntimeError(not_on_cpu(cause, *[MERGED] * bool(lora_rank))) from None
 
     async def max_model_len(self) -> int:
         """The most tokens of prompt and answer together."""
@@ -139,7 +156,7 @@ class AdapterLoader:
         try:
             policy = await asyncio.to_thread(self._catalogue.adapter, lora_model_id)
             policy = await asyncio.to_thread(on_this_node, policy)
-            rank = policy.lora_rank
+            rank, folder = policy.lora_rank, Path(str(policy.adapter))
         except (HaloforgeError, OSError) as error:
             _logger.warning("%s", error)
             if isinstance(error, InputError):
@@ -150,10 +167,16 @@ class AdapterLoader:
                 f"'{lora_model_id}' has rank {rank}, the engine was started for "
                 f"{self._lora_rank}: start it with serve.max_lora_rank={rank}"
             )
+        try:
+            folder = await asyncio.to_thread(as_stored, policy.base.path, folder, policy.digest)
+        except (InputError, OSError) as error:
+            _logger.warning("%s", error)
+            reason = f"'{lora_model_id}' has no effect or cannot be read; the server's log says why"
+            raise RefusedError(reason, _UNAVAILABLE) from None
         return DiskMultiplexConfig(
             model_id=lora_model_id,
             max_total_tokens=None,
-            local_path=str(policy.adapter),
+            local_path=str(folder),
             lora_assigned_int_id=0,  # vLLM assigns its own
         )
 

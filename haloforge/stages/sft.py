@@ -15,6 +15,7 @@ from haloforge.runtime.update import check_trainable, fitted, is_trained, tuned,
 from haloforge.schema import Message, digest, digest_of
 from haloforge.store.layout import FINAL, IDENTITY
 from haloforge.store.run import identity_of, open_run
+from haloforge.tasks.chat import ensure_template
 from haloforge.tasks.sft import common_system, hold_out, read_sft
 from haloforge.train.settings import NOT_LEARNED, TrainSettings
 
@@ -114,8 +115,13 @@ def preview(session: Session, policy: Policy, batch: bool, numbers: bool) -> Pre
     rows, _, training = read_inputs(session.settings)
     check_trainable(policy, training)
     messages = ({"messages": row} for row in rows)
+    template = ensure_template(session.tokenizer(policy.base))
     examples, dropped = encode_rows(
-        messages, policy.base.path, training.max_length, thoughts=training.thoughts
+        messages,
+        policy.base.path,
+        training.max_length,
+        thoughts=training.thoughts,
+        template=template,
     )
     place = session.placement
     training = tuned(session, policy, fitted(training, len(rows), place), place)

@@ -1,23 +1,25 @@
 """Chat text and tokens: parses ChatML, renders prompts, encodes training examples."""
 
-import json
 import re
 from functools import lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from haloforge.model.tokenizer import CHATML_TEMPLATE as CHATML_TEMPLATE
+from haloforge.model.tokenizer import ensure_template as ensure_template
+from haloforge.model.tokenizer import load_tokenizer, stop_ids_in
 from haloforge.schema import Message
-from haloforge.verify.blocks import OPENS_REASONING, REASONED, closing_tag, reasoning_length
+from haloforge.verify.blocks import (
+    FINAL_CHANNEL,
+    OPENS_REASONING,
+    REASONED,
+    closing_tag,
+    reasoning_length,
+)
 
 if TYPE_CHECKING:
     from transformers import PreTrainedTokenizerBase
 
-CHATML_TEMPLATE = (
-    "{% for message in messages %}"
-    "{{ '<|im_start|>' + message['role'] + '\n' + message['content'] + '<|im_end|>' + '\n' }}"
-    "{% endfor %}"
-    "{% if add_generation_prompt %}{{ '<|im_start|>assistant\n' }}{% endif %}"
-)
 ROLES = ("system", "user", "assistant")
 MARKS = ("<|im_start|>", "<|im_end|>")
 """ChatML's special tokens, which no turn's text may contain."""
@@ -25,8 +27,8 @@ MARKS = ("<|im_start|>", "<|im_end|>")
 _TURN = re.compile(r"\s*<\|im_start\|>([^\n]*)\n(.*?)<\|im_end\|>\s*", re.DOTALL)
 _OPENED = re.compile(rf"({OPENS_REASONING})\s*\Z")
 _SENTINEL = "haloforgesentinel"
-_CHANNEL = "<|channel|>final<|message|>"
-"""With which an answer begins in the format of gpt-oss."""
+_THOUGHT_FIELD = re.compile(r"""(?:\.|\[['"]|get\(['"])(thinking|reasoning_content|reasoning)\b""")
+"""The field of a message from which a template takes the reasoning."""
 
 
 class Encoded(NamedTuple):
@@ -63,20 +65,9 @@ def parse_chatml(text: str) -> list[Message]:
 
 
 @lru_cache(maxsize=1)  # a later run may have another model in the same folder
-def tokenizer_in(folder: str) -> Any:
-    """The tokenizer in a model's folder, with a chat template; the last one is kept."""
-    from transformers import AutoTokenizer  # takes seconds
-
-    tokenizer = AutoTokenizer.from_pretrained(folder)
-    ensure_template(tokenizer)
-    return tokenizer
-
-
-def ensure_template(tokenizer: "PreTrainedTokenizerBase") -> str:
-    """The tokenizer's chat template; ChatML is set where it has none."""
-    if not tokenizer.chat_template:
-        tokenizer.chat_template = CHATML_TEMPLATE
-    return str(tokenizer.get_chat_template())
+def tokenizer_in(folder: str, template: str | None = None) -> Any:
+    """The tokenizer in a model's folder, as `load_tokenizer` gives it; the last one is kept."""
+    return load_tokenizer(folder, template)
 
 
 def render(
@@ -85,7 +76,9 @@ def render(
     """`messages` in the chat template. Raises ValueError where the template refuses them."""
     from jinja2.exceptions import TemplateError  # installed with transformers
 
-    ensure_template(tokenizer)
+    template = ensure_template(tokenizer)
+    if "</think>" not in template and (field := _THOUGHT_FIELD.search(template)):
+        messages = [_with_field(turn, field[1]) for turn in messages]
     try:
         text = tokenizer.apply_chat_template(
             messages, tokenize=False, add_generation_prompt=generation_prompt
@@ -93,6 +86,23 @@ def render(
     except (TemplateError, TypeError) as error:
         raise ValueError(f"the chat template refuses the messages: {error}") from error
     return str(text)
+
+
+def _with_field(turn: Message, field: str) -> Message:
+    """An assistant's turn with its reasoning in `field`, for a template that has its own marks."""
+    if turn["role"] != "assistant":
+        return turn
+    thoughts, answer = _parts(turn["content"])
+    return {**turn, "content": answer, **({field: thoughts} if thoughts else {})}
+
+
+def _parts(content: str) -> tuple[str, str]:
+    """The reasoning with which `content` begins, without its tags, and the answer."""
+    length = reasoning_length(content)
+    if not REASONED.search(content[:length]):
+        return "", content.removeprefix(FINAL_CHANNEL)
+    thoughts = REASONED.sub("", re.sub(OPENS_REASONING, "", content[:length], count=1))
+    return thoughts.removesuffix("<|end|><|start|>assistant").strip(), content[length:].lstrip("\n")
 
 
 def _ids(tokenizer: "PreTrainedTokenizerBase", text: str) -> list[int]:
@@ -110,7 +120,18 @@ def render_prompt(
     """
     text = render(tokenizer, messages, generation_prompt=True)
     # Separately, as in `encode_example`: no token spans the two.
-    return _ids(tokenizer, text) + _ids(tokenizer, _following(text, answer_start))
+    return _ids(tokenizer, text) + _ids(tokenizer, _started(tokenizer, text, answer_start))
+
+
+def _started(tokenizer: "PreTrainedTokenizerBase", prompt: str, start: str) -> str:
+    """The given `start` of an answer, after what the template puts before every answer, such as
+    empty reasoning or a channel."""
+    if not start.strip() or _OPENED.search(prompt) or re.match(rf"\s*(?:{OPENS_REASONING})", start):
+        return _following(prompt, start)
+    turns = [{"role": "user", "content": "x"}, {"role": "assistant", "content": _SENTINEL}]
+    asked, whole = render(tokenizer, turns[:1], True), render(tokenizer, turns, False)
+    lead = whole[len(asked) :].partition(_SENTINEL)[0] if whole.startswith(asked) else ""
+    return lead + start if lead.strip() else start
 
 
 def begun_answer(
@@ -165,46 +186,49 @@ def encode_prefix(tokenizer: "PreTrainedTokenizerBase", prefix: str) -> list[int
 
 
 def end_of_turn_ids(tokenizer: "PreTrainedTokenizerBase") -> list[int]:
-    """The token ids that end an answer: the template's end of turn first, then the eos token.
+    """The token ids that end an answer: the template's end of turn first, then the eos token, then
+    the others at which the model stops by its configuration.
 
-    They often differ in base models. Only eos is left where the template's end of turn is not one
-    special token. Raises ValueError where there is neither.
+    They often differ in base models. A template may end no turn, as GLM's: the model then ends its
+    answer with the mark of the user's turn. Raises ValueError if there is no such token.
     """
     turns = [{"role": "user", "content": "x"}, {"role": "assistant", "content": _SENTINEL}]
-    after = render(tokenizer, turns, generation_prompt=False).rpartition(_SENTINEL)[2]
+    stops = getattr(tokenizer, "model_stop_ids", [])
+
+    def following(turns: list[Message]) -> list[int]:
+        after = render(tokenizer, turns, generation_prompt=False).rpartition(_SENTINEL)[2]
+        return _ids(tokenizer, after.lstrip())[:1]
+
+    first = following(turns) or [each for each in following([*turns, turns[0]]) if each in stops]
     special = tokenizer.added_tokens_decoder
-    ids = [each for each in _ids(tokenizer, after.lstrip())[:1] if each in special]
-    if tokenizer.eos_token_id is not None and tokenizer.eos_token_id not in ids:
-        ids.append(tokenizer.eos_token_id)
+    ends = [*(each for each in first if each in special), tokenizer.eos_token_id]
+    ends += [each for each in stops if each in special]
+    ids = [each for each in dict.fromkeys(ends) if each is not None]
     if not ids:
         raise ValueError("the tokenizer has no end-of-turn token and no eos token")
     return ids
 
 
-def trained_end_id(tokenizer: "PreTrainedTokenizerBase", folder: Path) -> int:
-    """The token that the model in `folder` is trained to end an answer with.
+def trained_end_id(tokenizer: "PreTrainedTokenizerBase", folder: Path | None = None) -> int:
+    """The token that the model is trained to end an answer with. `folder` has its configuration, if
+    the tokenizer is not from `load_tokenizer`.
 
     It is the template's end of turn if the model stops at that by its own configuration, and the
     eos token otherwise. A base model may come with a template whose tokens it was never trained on,
     and LoRA, which leaves the output layer frozen, cannot teach it to write those.
     """
     end_of_turn, *eos = end_of_turn_ids(tokenizer)
-    paths = (folder / "generation_config.json", folder / "config.json")
-    configs = (json.loads(path.read_text()) for path in paths if path.is_file())
-    stops = next((each["eos_token_id"] for each in configs if "eos_token_id" in each), None)
-    known = end_of_turn in (stops if isinstance(stops, list) else [stops])
-    return end_of_turn if known or not eos else eos[0]
+    stops = stop_ids_in(folder) if folder else getattr(tokenizer, "model_stop_ids", [end_of_turn])
+    return end_of_turn if end_of_turn in (tokenizer.eos_token_id, *stops) or not eos else eos[0]
 
 
 def _as_told(told: str, answer: str, end: str) -> str:
-    """`answer` with the white space, or the channel, that the template puts around it: `told`
-    begins with that, up to `end`. Unchanged where the template rewrites it."""
-    bare = answer.strip()
-    rest = told.removeprefix(_CHANNEL).lstrip()
-    behind, ended, _ = rest[len(bare) :].partition(end)
-    if not (bare and rest.startswith(bare) and ended) or behind.strip():
+    """`answer` with all that the template puts around it, such as white space, empty reasoning or a
+    channel: `told` has that up to `end`. Unchanged if the template drops or rewrites a part."""
+    body, (thoughts, bare) = told.partition(end)[0], _parts(answer)
+    if answer.startswith("<|channel|>") or not bare.strip():  # the model's own marks stay
         return answer
-    return told[: len(told) - len(rest)] + bare + behind
+    return body if body.rstrip().endswith(bare.strip()) and thoughts in body else answer
 
 
 def encode_example(
@@ -221,17 +245,17 @@ def encode_example(
     Trained on are the tokens of each answer, or of the `last_only`, and one end of turn, without
     `answer_start`, which the model was given, and with those of its reasoning only if `thoughts`.
     Where the template rewrites an answer once another turn follows (it may drop the reasoning),
-    that answer and all before it are masked: the model never writes the rewritten text. White space
-    around it, and the channel of gpt-oss, are as the template has them. Not trained on are answers
+    that answer and all before it are masked: the model never writes the rewritten text. What stands
+    around an answer is as the template has it. Not trained on are answers
     of weight 0. None where the last answer is empty or no trained token is left.
-    `end_id` replaces the last end of turn (see `trained_end_id`); earlier ones are then masked.
+    The last answer ends with `end_id`, by default `trained_end_id`; other ends of turn are masked.
     Raises ValueError where the last turn is not an assistant's.
     """
     if not messages or messages[-1]["role"] != "assistant":
         raise ValueError("expected the last message to have role 'assistant'")
     end_of_turn = end_of_turn_ids(tokenizer)[0]
     end = str(tokenizer.convert_ids_to_tokens(end_of_turn))
-    end_id = end_of_turn if end_id is None else end_id
+    end_id = trained_end_id(tokenizer) if end_id is None else end_id
     answers = [index for index, turn in enumerate(messages) if turn["role"] == "assistant"]
     answers = answers[-1:] if last_only else answers
     prompts = [render(tokenizer, messages[:index], generation_prompt=True) for index in answers]
@@ -243,7 +267,7 @@ def encode_example(
         content = _following(prompt, messages[index]["content"])
         if after.startswith(prompt):
             content = _as_told(after[len(prompt) :], content, end)
-        given = _following(prompt, answer_start) if index == answers[-1] else ""
+        given = _started(tokenizer, prompt, answer_start) if index == answers[-1] else ""
         given = given if content.startswith(given) else ""
         if not thoughts and not given:
             opened = _OPENED.search(prompt)

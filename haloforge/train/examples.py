@@ -92,9 +92,11 @@ def encode_rows(
     purpose: str = "train",
     places: Places = HERE,
     thoughts: bool = True,
+    template: str | None = None,
 ) -> tuple[Examples, int]:
     """The rows' examples, and how many rows were dropped as no answer token fits `max_length`.
-    Without `thoughts` the reasoning in answers is not trained on.
+    Without `thoughts` the reasoning in answers is not trained on. `template` replaces the base's
+    chat template.
 
     `rows` may be a stream, which Ray tasks encode in chunks; a single chunk is encoded here,
     without Ray, as that is faster. Raises InputError for an invalid conversation, and when no row
@@ -105,8 +107,8 @@ def encode_rows(
     if not first:
         raise InputError(f"nothing to {purpose} on: there are no rows")
     folder = places.here(base_path)
-    end_id = chat.trained_end_id(chat.tokenizer_in(str(folder)), folder)
-    options = _Options(base_path, max_length, places, thoughts, end_id)
+    end_id = chat.trained_end_id(chat.tokenizer_in(str(folder), template), folder)
+    options = _Options(base_path, max_length, places, thoughts, end_id, template)
     if len(first) == 1:
         encoded = [_encode(first[0], options)]
     else:
@@ -114,7 +116,7 @@ def encode_rows(
         from ray.exceptions import RayError
 
         # In a list, or Ray would load it anew for each task.
-        tokenizer = [ray.put(chat.tokenizer_in(str(folder)))]
+        tokenizer = [ray.put(chat.tokenizer_in(str(folder), template))]
         steering = {"num_cpus": cpus_per_task, "scheduling_strategy": "SPREAD"}
         task = ray.remote(num_returns=2, **steering)(_encode)
         refs = [task.remote(chunk, options, tokenizer) for chunk in chain(first, stream)]
@@ -149,6 +151,7 @@ class _Options(NamedTuple):
     places: Places
     thoughts: bool
     end_id: int
+    template: str | None
 
 
 def _encode(
@@ -184,10 +187,11 @@ def encode_chunk(
     thoughts: bool = True,
     tokenizer: "PreTrainedTokenizerBase | None" = None,
     end_id: int | None = None,
+    template: str | None = None,
 ) -> pa.Table:
     """A table of `_ENCODED`, without rows whose answer does not fit; invalid ones have a
     `fault`. Answers end with `end_id`, by default the template's end of turn."""
-    tokenizer = tokenizer or chat.tokenizer_in(str(places.here(base_path)))
+    tokenizer = tokenizer or chat.tokenizer_in(str(places.here(base_path)), template)
     encoded_rows: list[dict[str, Any]] = []
     for number, text in zip(*(chunk[name].to_pylist() for name in ("number", "row")), strict=True):
         row = json.loads(text)

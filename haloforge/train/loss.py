@@ -12,11 +12,13 @@ import torch.nn.functional as F  # noqa: N812
 
 from haloforge.errors import InfraError
 from haloforge.train.examples import Examples
+from haloforge.train.targets import has_experts
 
 if TYPE_CHECKING:
     from haloforge.train.objectives import Objective
 
 IGNORED = -100
+_ROUNDING = 0.02
 _PROBE_TOKENS = 8
 _MAX_CORRECTION = 2.0  # truncated importance sampling
 _MIN_MEAN, _MAX_MEAN, _MAX_STD = 0.95, 1.05, 0.3
@@ -207,16 +209,23 @@ def _head_sees(model: Any, chosen: torch.Tensor) -> Iterator[None]:
 def rows_stay_apart(engine: Any) -> bool:
     """Whether packed rows are independent: a recurrent layer, for one, carries its state over.
 
-    Replaces the first of two rows: the logits of the second must stay the same to the bit.
+    Replaces the first of two rows: the logits of the second must stay the same to the bit. In a
+    mixture of experts their rounding depends on the other tokens, so they may change by a small
+    fraction of what they do if the two rows are one text.
     """
     ids = torch.arange(1, 2 * _PROBE_TOKENS + 1, device=engine.device)[None]
-    positions = torch.arange(_PROBE_TOKENS, device=engine.device).repeat(2)[None]
     other = ids.clone()
     other[:, :_PROBE_TOKENS] = ids[:, :_PROBE_TOKENS].flip(1) + _PROBE_TOKENS
+
+    def change(positions: torch.Tensor) -> float:
+        second, again = (
+            engine(input_ids=tokens, position_ids=positions[None], use_cache=False).logits
+            for tokens in (ids, other)
+        )
+        return float((second - again)[:, _PROBE_TOKENS:].abs().max())
+
     engine.eval()
-    second, again = (
-        engine(input_ids=tokens, position_ids=positions, use_cache=False).logits[:, _PROBE_TOKENS:]
-        for tokens in (ids, other)
-    )
+    packed = change(torch.arange(_PROBE_TOKENS, device=engine.device).repeat(2))
+    allowed = _ROUNDING * change(ids[0] - 1) if has_experts(engine) else 0.0
     engine.train()
-    return torch.equal(second, again)
+    return packed <= allowed

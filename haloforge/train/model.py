@@ -1,5 +1,7 @@
 """The model to train: a base with a new or existing LoRA adapter, or all of its weights."""
 
+import json
+import warnings
 from importlib.util import find_spec
 from pathlib import Path
 from typing import NamedTuple
@@ -9,8 +11,10 @@ from peft import LoraConfig, PeftModel, get_peft_model, prepare_model_for_kbit_t
 from safetensors import safe_open
 from transformers import AutoModelForCausalLM, BitsAndBytesConfig, PretrainedConfig
 
-from haloforge.errors import InputError, ResourceError
+from haloforge.errors import InputError, ResourceError, first_line
+from haloforge.model.architecture import causal_config, layer_configs
 from haloforge.train.settings import NEEDS_OF_4BIT, TrainSettings
+from haloforge.train.targets import described, lora_config
 
 
 def load_policy(
@@ -18,6 +22,7 @@ def load_policy(
 ) -> torch.nn.Module:
     """The base with the adapter at `adapter_path` or a new one, seeded; without `settings.use_lora`
     the base with all weights trainable. An existing adapter is loaded in fp32, as it was saved."""
+    causal_config(json.loads((base_path / "config.json").read_text()), str(base_path))
     dtype = torch.bfloat16 if settings.dtype == "bf16" else torch.float32
     options = {"quantization_config": _four_bits(dtype)} if settings.load_in_4bit else {}
     base = AutoModelForCausalLM.from_pretrained(base_path, dtype=dtype, **options)
@@ -69,6 +74,8 @@ class ModelSize(NamedTuple):
     hidden: int
     intermediate: int
     vocabulary: int
+    adapted: str = ""
+    """What is trained, in words."""
 
 
 def model_size(
@@ -90,32 +97,30 @@ def model_size(
     outer = {
         id(part.weight) for part in (base.get_input_embeddings(), base.get_output_embeddings())
     }
-    text = config.get_text_config()
+    text, layers = config.get_text_config(), layer_configs(config)
     return ModelSize(
         parameters=sum(weight.numel() for weight in weights),
         trained=sum(weight.numel() for weight in weights if weight.requires_grad),
         embeddings=sum(weight.numel() for weight in weights if id(weight) in outer),
         layers=text.num_hidden_layers,
         hidden=text.hidden_size,
-        intermediate=getattr(text, "intermediate_size", None) or 4 * text.hidden_size,
+        intermediate=max(getattr(each, "intermediate_size", None) or 0 for each in layers)
+        or 4 * text.hidden_size,
         vocabulary=text.vocab_size,
+        adapted=described(model),
     )
 
 
 def _with_adapter(base: torch.nn.Module, settings: TrainSettings) -> torch.nn.Module:
-    lora = LoraConfig(
-        r=settings.lora.rank,
-        lora_alpha=settings.lora.alpha,
-        lora_dropout=settings.lora.dropout,
-        target_modules=settings.lora.target_modules,
-        task_type="CAUSAL_LM",
-    )
+    lora = lora_config(base, settings.lora)
     try:
-        return get_peft_model(base, lora, autocast_adapter_dtype=False)
+        with warnings.catch_warnings():  # PEFT makes these patterns itself, for fused experts
+            warnings.filterwarnings("ignore", "The following (rank|alpha)_pattern keys")
+            return get_peft_model(base, lora, autocast_adapter_dtype=False)
     except ValueError as error:
         # PEFT adapts the fused experts of a mixture only without dropout.
         name = "dropout" if "lora_dropout" in str(error) else "target_modules"
-        raise InputError(f"train.lora.{name}: {error}") from error
+        raise InputError(f"train.lora.{name}: {first_line(error)}") from error
 
 
 def _four_bits(dtype: torch.dtype) -> BitsAndBytesConfig:

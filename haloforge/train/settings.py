@@ -42,7 +42,8 @@ class LoraSettings(Section):
     alpha: float = Field(32, gt=0)
     dropout: float = Field(0.05, ge=0, lt=1)
     target_modules: Annotated[list[str], Field(min_length=1)] | Literal["all-linear"] = "all-linear"
-    """Layers to adapt, by name."""
+    """Layers to adapt, by name. `all-linear` is the linear layers of the language model; in a
+    mixture of experts, only those of its attention."""
 
 
 class TrainSettings(Section):

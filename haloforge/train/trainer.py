@@ -27,7 +27,7 @@ from haloforge.model.places import HERE, Places
 from haloforge.schema import digest
 from haloforge.store.remote import checkpoints_of
 from haloforge.store.run import identity_of, write_atomic
-from haloforge.tasks.chat import ensure_template, tokenizer_in
+from haloforge.tasks.chat import tokenizer_in
 from haloforge.train.attempts import Attempts
 from haloforge.train.checkpoint import Checkpoints
 from haloforge.train.deepspeed_config import adamw_options, read_deepspeed
@@ -100,6 +100,7 @@ def train(
     places: Places = HERE,
     objective: Objective = RAFT,
     sampler: tuple[Path, Path | None] | None = None,
+    template: str | None = None,
 ) -> TrainResult:
     """Train on `rows`; writes an adapter, or without `settings.use_lora` the model, atomically to
     `output / "trained"`.
@@ -108,7 +109,8 @@ def train(
     `encode_example`), or samples by their tokens (see `encode_sample`). Training continues the
     adapter at `adapter_path` where given.
 
-    `sampler` has the base and the adapter that drew samples, where those are others.
+    `sampler` has the base and the adapter that drew samples, if those are others. `template`
+    replaces the base's chat template.
 
     Ray is initialised; `places` maps the paths of models to those on other nodes. Each
     worker reserves `cpus_per_worker`, `gpus_per_worker` where there are GPUs, and the custom
@@ -128,7 +130,7 @@ def train(
     output.mkdir(parents=True, exist_ok=True)
     # The workers' CPUs are still free, so tasks use them to encode.
     shape = base_path, settings.max_length, min(1, cpus_per_worker)
-    how: dict[str, Any] = {"places": places, "thoughts": settings.thoughts}
+    how: dict[str, Any] = {"places": places, "thoughts": settings.thoughts, "template": template}
     examples, dropped = encode_rows(rows, *shape, **how)
     held_out = encode_rows(validation, *shape, "validate", **how)[0] if validation else None
     plan = StepPlan.of(examples.lengths(), settings)
@@ -170,7 +172,7 @@ def train(
         progress=start_progress(partial.resolve()),
         checkpoints=place,
         sampler=sampler if sampler != (base_path, adapter_path) else None,
-        probe=tuple(probe_tokens(tokenizer_in(str(base_path)))),
+        probe=tuple(probe_tokens(tokenizer_in(str(base_path), template))),
     )
     try:
         with (
@@ -178,7 +180,7 @@ def train(
             closing(MetricsLog(output)) as log,
         ):
             _fit(job, scaling, storage, log, attempts, on_step, on_restart)
-        _finish(partial, base_path, final)
+        _finish(partial, base_path, final, template)
     finally:
         attempts.keep()
         ray.kill(job.progress)
@@ -357,14 +359,10 @@ def _unwrapped(error: Exception) -> Exception:
     return InfraError(f"training failed: {type(error).__name__}: {first_line(error)}")
 
 
-def _finish(partial: Path, base_path: Path, final: Path) -> None:
+def _finish(partial: Path, base_path: Path, final: Path, template: str | None = None) -> None:
     """Add the tokenizer to the trained files and rename their folder to `final`, replacing an older
     one."""
-    from transformers import AutoTokenizer
-
-    tokenizer = AutoTokenizer.from_pretrained(base_path)
-    ensure_template(tokenizer)
-    tokenizer.save_pretrained(partial)
+    tokenizer_in(str(base_path), template).save_pretrained(partial)
     partial.chmod(0o755)  # mkdtemp's 0o700 would lock others out
     older = Path(mkdtemp(prefix=f".{final.name}-old-", dir=final.parent))
     if final.exists():

@@ -14,11 +14,23 @@ from haloforge.verify.toolchains import language_of
 MARK = re.compile(r"<\|(?:im_end|endoftext|eot_id|end|end_of_text)\|>|</s>|<end_of_turn>")
 LAST_ON_ITS_LINE = re.compile(r"[ \t]*(?:\n|\Z|<\|)")
 _THOUGHTS = r"think|thinking|thoughts?|reasoning|seed:think"
-OPENS_REASONING = rf"<(?:{_THOUGHTS})>|\[THINK\]|<\|begin_of_thought\|>"
+FINAL_CHANNEL = "<|channel|>final<|message|>"
+"""The beginning of the answer in the format of gpt-oss."""
+_ANALYSIS, _GEMMA = "<|channel|>analysis<|message|>", "<|channel>thought"
+OPENS_REASONING = (
+    rf"<(?:{_THOUGHTS})>|\[THINK\]|<\|begin_of_thought\|>|{re.escape(_ANALYSIS)}|{re.escape(_GEMMA)}"
+    r"|\Aanalysis(?=[A-Z])"  # gpt-oss, decoded without special tokens, as other trainers do
+)
 REASONING = re.compile(rf"^[ \t]*(?:{OPENS_REASONING}|<\|channel\|>analysis\b)", re.M)
 REASONED = re.compile(
-    rf"</(?:{_THOUGHTS})>|\[/THINK\]|<\|end_of_thought\|>|<\|channel\|>final<\|message\|>"
+    rf"</(?:{_THOUGHTS})>|\[/THINK\]|<\|end_of_thought\|>|{re.escape(FINAL_CHANNEL)}|<channel\|>"
+    r"|assistantfinal"
 )
+_CLOSING = {
+    _ANALYSIS: f"<|end|><|start|>assistant{FINAL_CHANNEL}",
+    _GEMMA: "<channel|>",
+    "analysis": "assistantfinal",
+}
 
 OPEN = re.compile(r"^(?P<before>(?:(?!```|~~~).)*)(?P<fence>`{3,}|~{3,})[ \t]*(?P<info>[^`]*)$")
 INLINE = re.compile(r"```[ \t]*([\w+#.-]*)[ \t]+([^`]+?)[ \t]*```")
@@ -53,6 +65,8 @@ def answer_text(completion: str) -> str:
 
 def closing_tag(opening: str) -> str:
     """The tag that ends the reasoning which `opening` begins."""
+    if opening in _CLOSING:
+        return _CLOSING[opening]
     if "|" in opening:
         return opening.replace("begin_of", "end_of")
     return f"{opening[0]}/{opening[1:]}"

@@ -77,8 +77,8 @@ def main(codes: list[int]) -> Program:
     os.environ.pop("LD_LIBRARY_PATH", None)  # it is meant for this interpreter, not for compilers
     libc.signal(SIGCHLD, SIG_IGN)  # the kernel reaps sandboxes
     signal.pthread_sigmask(signal.SIG_SETMASK, {signal.SIGINT, signal.SIGTERM})
-    if os.path.isdir(PACKAGES):
-        sys.path.append(PACKAGES)
+    if os.path.isdir(shared + PACKAGES):
+        sys.path.append(shared + PACKAGES)
     for name in PRELOADED.split():
         __import__(name)
     hide()

@@ -57,7 +57,7 @@ def test_the_trained_policy_is_measured_and_its_figure_recorded(session, adapter
 
 
 def test_layer_names_that_match_nothing_stop_it(session, adapter):
-    with pytest.raises(InfraError, match=r"has no effect: only .*rollout.check_policy=false"):
+    with pytest.raises(InfraError, match=r"has no effect: only |none of its layers"):
         measured(session, rename_layers(adapter))
     assert not (adapter.parent / "measured" / "samples").exists()
 

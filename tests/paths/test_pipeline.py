@@ -17,8 +17,8 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 import pytest
 
+from haloforge.model.bases import BUNDLED, resolve_base
 from haloforge.serve.catalogue import Catalogue
-from haloforge.store.cache import cache_folder
 from tests.browsers import chromium, opened
 from tests.marked_secrets import MARK, environment, holding, secret
 from tests.processes import closed_port, family, living, names, wait_until
@@ -43,9 +43,9 @@ class Ended(NamedTuple):
 @pytest.fixture(scope="module")
 def ended(tmp_path_factory):
     folder, cache = tmp_path_factory.mktemp("toy"), tmp_path_factory.mktemp("cache")
-    (bases := cache_folder() / "bases").mkdir(parents=True, exist_ok=True)
-    (cache / "HALOFORGE_CACHE").mkdir()
-    (cache / "HALOFORGE_CACHE" / "bases").symlink_to(bases)  # converted once a machine
+    model = resolve_base(BUNDLED).path.parents[1]  # downloaded once a machine
+    (hub := cache / "HF_HOME" / "hub").mkdir(parents=True)
+    (hub / model.name).symlink_to(model)
     caches = {name: str(cache / name) for name in ("HALOFORGE_CACHE", "HF_HOME", "XDG_CACHE_HOME")}
     command = [*toy(folder), "--set", "train.workers=1"]
     command += ["--set", "observe.trackers=[tensorboard,mlflow]"]

@@ -4,6 +4,7 @@ Settings.system: null
 Settings.language: null
 Settings.seed: 0
 Settings.output: runs/pipeline
+Settings.chat_template_kwargs: {}
 RaySettings.address: null
 RaySettings.num_cpus: null
 RaySettings.object_store_mb: 512
@@ -25,6 +26,7 @@ RolloutSettings.logprobs: false
 RolloutSettings.start_timeout_s: 600
 RolloutSettings.max_restarts: 3
 RolloutSettings.check_policy: true
+RolloutSettings.upcast_on_cpu: true
 VerifySettings.verifier: auto
 VerifySettings.actors: null
 VerifySettings.min_actors: null

@@ -50,6 +50,7 @@ def stopped(tmp_path, monkeypatch):
         session = SimpleNamespace(report=Report(), observer=unobserved())
         session.ran_out_of_memory, session.gpu_memory_gb = False, lambda: None
         session.rest_engines, session.room_for_trainers = lambda: None, lambda: on(gpus)
+        session.told_adapted, session.tokenizer = True, lambda _: None
         policy = SimpleNamespace(base=SimpleNamespace(path=None), adapter=None)
         rows, target = [{}] * 10_000, tmp_path / "final"
         with pytest.raises(InfraError) as raised:
@@ -57,6 +58,7 @@ def stopped(tmp_path, monkeypatch):
         return int(str(raised.value))
 
     monkeypatch.setattr(update, "train", train)
+    monkeypatch.setattr(update, "ensure_template", lambda _: "")
     monkeypatch.setattr(update, "places_of", lambda *_: None)
     return begin
 

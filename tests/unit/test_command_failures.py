@@ -17,10 +17,10 @@ DISK_FULL = OSError(28, "No space left on device", "runs/raft/cycle_1/samples/00
 def no_run(monkeypatch):
     """None in this process, whatever other tests had."""
     from haloforge.observe.log import detach
-    from haloforge.runtime import session
+    from haloforge.runtime import connection
 
     detach()
-    monkeypatch.setattr(session, "_logs", [])
+    monkeypatch.setattr(connection, "_logs", [])
 
 
 def told(error, monkeypatch, capsys):
@@ -75,9 +75,9 @@ def test_an_error_of_ray_s_is_its_last_line(monkeypatch, capsys):
 def test_the_logs_of_a_run_are_named_with_its_last_warnings(error, tmp_path, monkeypatch, capsys):
     from haloforge.console.logger import LOGGER
     from haloforge.observe.log import ENDED, attach, detach
-    from haloforge.runtime import session
+    from haloforge.runtime import connection
 
-    monkeypatch.setattr(session, "_logs", [Path("/tmp/ray/earlier"), Path("/tmp/ray/logs")])
+    monkeypatch.setattr(connection, "_logs", [Path("/tmp/ray/earlier"), Path("/tmp/ray/logs")])
     log = attach(20, print)
     try:
         log.begin(tmp_path, "raft", 1)

@@ -15,7 +15,6 @@ from haloforge.doctor import judging, machine, models, software
 from haloforge.doctor.checks import checks_of
 from haloforge.doctor.finding import Status, fault, looked, ok, warning
 from haloforge.errors import ResourceError
-from haloforge.model.bases import bundled_folder
 from haloforge.verify import sandbox, toolchains
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
@@ -212,9 +211,9 @@ def test_models_at_hand(tmp_path, monkeypatch):
     monkeypatch.setenv("HALOFORGE_CACHE", str(tmp_path / "cache"))
     assert "not there yet" in models.check_cache().found
     assert models.check_bundled("no_such_package").status is Status.WARNING
-    assert "its first use converts it" in models.check_bundled("click").found
-    bundled_folder().mkdir(parents=True)
-    assert "ready in" in models.check_bundled("no_such_package").found
+    assert "ready in" in models.check_bundled().found
+    monkeypatch.setattr("huggingface_hub.constants.HF_HUB_CACHE", str(tmp_path / "hub"))
+    assert "its first use fetches" in models.check_bundled().found
     write(tmp_path / "cache" / "bases" / "x", "x" * 2**20)
     assert models.check_cache().found.endswith("(bases)")
     monkeypatch.setenv("HALOFORGE_CACHE", str(write(tmp_path / "file", "x")))

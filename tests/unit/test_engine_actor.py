@@ -46,6 +46,9 @@ class ScriptedEngine:
         self.calls.append(f"answer by {before}")
         return Completion(before, [1], "stop")
 
+    async def try_out(self):
+        pass
+
     async def take(self, policy):
         self.calls.append(f"take {policy.name}")
         if self.fault:

@@ -96,7 +96,7 @@ def resolved(tmp_path_factory):
     for model, names in shapes.items():
         for name in ("config.json", *names.split()):
             (folder / model / name).parent.mkdir(parents=True, exist_ok=True)
-            (folder / model / name).write_text(f'{{"a": "{name}"}}')
+            (folder / model / name).write_text(f'{{"a": "{name}", "model_type": "llama"}}')
     server = ThreadingHTTPServer(("127.0.0.1", 0), type("Hub", (StandInHub,), {"folder": folder}))
     threading.Thread(target=server.serve_forever, daemon=True).start()
     names = [*shapes, f"acme/tiny@{EARLIER}", "acme/nothing", "acme/a model", "acme/a--b"]

@@ -14,7 +14,7 @@ from haloforge.config import load_settings
 from haloforge.console.progress import Report
 from haloforge.errors import ResourceError
 from haloforge.placement import Fleet
-from haloforge.runtime.session import _connect
+from haloforge.runtime.connection import connect
 from haloforge.train.deepspeed_config import deepspeed_config
 from haloforge.train.settings import TrainSettings
 from tests.calls import calls_of, unknown_keywords
@@ -149,7 +149,7 @@ def test_ray_init_has_each_argument(address, monkeypatch):
 
     settings = load_settings(None, {"ray.address": address})
     with patch("ray.init", init), pytest.raises(ResourceError, match="this is no Ray"):
-        _connect(settings, Report(), ExitStack())
+        connect(settings, Report(), ExitStack())
     assert given["address"] == (address or "local")
     assert set(given) <= known and "adress" not in known
 

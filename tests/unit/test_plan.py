@@ -12,6 +12,7 @@ from haloforge.config import load_settings
 from haloforge.config.plan import PlanSettings
 from haloforge.errors import InputError, ResourceError
 from haloforge.model.adapter import AdapterInfo
+from haloforge.model.bases import resolve_base
 from haloforge.placement import Cluster, place
 from haloforge.plan.fit import plan, plan_on
 from haloforge.plan.hours import Rates, rates_of, stages_of
@@ -19,7 +20,6 @@ from haloforge.plan.memory import GB, engine_gpu, kv_bytes_per_token, trainer_gp
 from haloforge.plan.nodes import Node, cluster_of, nodes_of, seat
 from haloforge.plan.shape import shape_of, shipped
 from haloforge.stages.study import _settings_digest
-from haloforge.store.cache import cache_folder
 
 # What the hub says of the weights of each: tensors' sizes, tied embeddings once.
 PUBLISHED = {
@@ -78,10 +78,7 @@ def test_a_form_is_read_where_it_is_given(tmp_path):
 
 
 def test_the_bundled_model_has_the_form_that_comes_along():
-    path = cache_folder() / "bases" / "smollm2-135m-1" / "config.json"
-    if not path.is_file():
-        pytest.skip("the bundled model was not converted here yet")
-    real = json.loads(path.read_text())
+    real = json.loads((resolve_base("smollm2-135m").path / "config.json").read_text())
     shape = shipped()["smollm2-135m"]
     assert {name: real[name] for name in shape} == shape
 

@@ -9,7 +9,7 @@ import pytest
 from haloforge.config import load_settings
 from haloforge.console.progress import Report
 from haloforge.errors import ResourceError
-from haloforge.runtime import session
+from haloforge.runtime import connection
 from haloforge.runtime.private_ray import _clear_earlier, _folder
 
 
@@ -52,10 +52,10 @@ def test_a_torch_without_cuda_has_no_gpus(cuda, gpus, tmp_path, monkeypatch, cap
         raise ConnectionError("no more is needed")
 
     monkeypatch.delenv("RAY_ADDRESS", raising=False)
-    monkeypatch.setattr(session, "LOADED", driver)
-    monkeypatch.setattr(session, "torch_build", lambda: ("2.13.0", cuda))
-    monkeypatch.setattr(session, "private_ray", start)
+    monkeypatch.setattr(connection, "LOADED", driver)
+    monkeypatch.setattr(connection, "torch_build", lambda: ("2.13.0", cuda))
+    monkeypatch.setattr(connection, "private_ray", start)
     with pytest.raises(ResourceError, match="no more is needed"):
-        session._connect(load_settings(), Report(), ExitStack())
+        connection.connect(load_settings(), Report(), ExitStack())
     assert started.get("num_gpus") == gpus
     assert ("make clean venv STACK=gpu" in capsys.readouterr().err) == (cuda is None)

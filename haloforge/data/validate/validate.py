@@ -68,7 +68,7 @@ def validate(
     """The report on the rows of `files`. Good and bad rows are written to `output`, if given (see
     fix.py).
 
-    Tokens are counted for `model`, by default the bundled one. Rows are compared with all available
+    Tokens are counted for `model`, by default `smollm2-135m`. Rows are compared with all available
     benchmarks and the files `against`. Raises InputError for files that cannot be read or have no
     rows, and what `resolve_policy` raises.
     """

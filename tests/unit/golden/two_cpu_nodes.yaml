@@ -30,6 +30,10 @@ vllm:
   generation_config: vllm
   enable_lora: false
   max_lora_rank: 16
+  language_model_only: true
+  tokenizer_mode: hf
+  config_format: hf
+  worker_extension_cls: haloforge.rollout.cpu_experts.RepackExperts
 engine_actor:
   name: engine-0
   num_cpus: 4.0

@@ -26,6 +26,9 @@ vllm:
   generation_config: vllm
   enable_lora: true
   max_lora_rank: 16
+  language_model_only: true
+  tokenizer_mode: hf
+  config_format: hf
   gpu_memory_utilization: 0.01
 engine_actor:
   name: engine-0

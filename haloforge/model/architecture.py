@@ -1,0 +1,56 @@
+"""Reads a model's configuration, and refuses what the pinned transformers cannot train."""
+
+import json
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from haloforge.errors import InputError, first_line
+
+
+def causal_config(values: Mapping[str, Any], source: str) -> Any:
+    """The configuration with these `values` of a `config.json`. Raises InputError if transformers
+    has no causal language model for it."""
+    from transformers import MODEL_FOR_CAUSAL_LM_MAPPING, AutoConfig, __version__
+
+    try:
+        kind = values["model_type"]  # first: a TypeError if the JSON is no object
+        rest = {key: value for key, value in values.items() if key != "model_type"}
+        config = AutoConfig.for_model(kind, **rest)
+    except (KeyError, TypeError, ValueError) as error:
+        reason = first_line(error).partition(". Should contain one of")[0]
+        raise InputError(
+            f"{source}: not a config.json that transformers knows: {reason}; code that comes with "
+            "a model is never run, and docs/models.md lists the families that work"
+        ) from None
+    if type(config) not in MODEL_FOR_CAUSAL_LM_MAPPING:
+        raise InputError(
+            f"{source}: transformers {__version__} has no causal language model of the type "
+            f"'{kind}'; use a text-only checkpoint of it, or a family that docs/models.md lists"
+        )
+    return config
+
+
+def require_unquantised(values: Mapping[str, Any], name: str) -> None:
+    """Raises InputError if these values of a `config.json` are of a quantised model."""
+    if found := values.get("quantization_config"):
+        raise InputError(
+            f"model '{name}' is quantised ({found.get('quant_method', 'in an unknown way')}): "
+            "it can be sampled from, but neither trained nor merged with an adapter; take the "
+            "model that it was made from (train.load_in_4bit=true quantises that to train)"
+        )
+
+
+def text_values(folder: Path) -> dict[str, Any]:
+    """The values of the language model in the `config.json` of `folder`; empty if it has none."""
+    path = folder / "config.json"
+    values = json.loads(path.read_text()) if path.is_file() else {}
+    return dict(values.get("text_config") or values)
+
+
+def layer_configs(config: Any) -> list[Any]:
+    """The configuration of each layer of the language model; they differ in Gemma 4."""
+    text = config.get_text_config()
+    if getattr(text, "is_heterogeneous", False):
+        return [text.per_layer_config[layer] for layer in range(text.num_hidden_layers)]
+    return [text] * int(text.num_hidden_layers)

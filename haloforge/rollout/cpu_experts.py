@@ -1,0 +1,18 @@
+"""Keeps the experts of a mixture right when a CPU engine loads other weights.
+
+vLLM packs the experts' weights for its CPU kernel at the first load only, so after a reload the
+kernel reads plain weights as packed ones.
+"""
+
+from typing import Any
+
+
+class RepackExperts:
+    """An extension of vLLM's worker, whose methods the engine calls by name."""
+
+    def repack_experts(self: Any) -> None:
+        for layer in self.model_runner.get_model().modules():
+            method = getattr(layer, "quant_method", None)
+            is_on_cpu = getattr(getattr(method, "unquantized_backend", None), "name", "") == "CPU"
+            if method and is_on_cpu and hasattr(layer, "w13_weight"):
+                method.moe_kernel.fused_experts.process_weights_after_loading(layer)

@@ -1,0 +1,92 @@
+"""Says in one line why vLLM cannot run a model, and what would work."""
+
+import json
+import re
+import time
+from collections.abc import Mapping
+from importlib.util import find_spec
+from pathlib import Path
+from typing import Any
+
+import ray
+
+from haloforge.errors import ResourceError, first_line
+from haloforge.rollout.engine import NOT_ON_CPU
+
+# The error that ended one of vLLM's processes, in its log, unless it points to another process.
+_CAUSE = re.compile(r"ERROR .*?\] ((?:\w+\.)*\w*(?:Error|Exception): (?!.*See (?:stack|root)).+)")
+# vLLM lacks something for this model, as opposed to refusing a setting.
+_OF_THE_MODEL = re.compile(
+    r"(?i)torchvision|import|(?:not (?:yet )?|un)(?:support|implement)|NotImplemented|bf(?:loat)?16"
+)
+_NO_TORCHVISION = "its code for this family imports torchvision, which is not installed"
+_LOG_S = 1.0
+
+
+def require_cpu_kernels(
+    config: Mapping[str, Any], dtype: str, adapters: bool, *ways_out: str
+) -> None:
+    """Raises ResourceError if `config`, of a language model, shows that vLLM's CPU backend would
+    load it and then fail."""
+    if adapters and any(value for key, value in config.items() if key.endswith("_experts")):
+        reason = "it applies an adapter to a mixture of experts only on a GPU"
+        raise ResourceError(not_on_cpu(reason, *ways_out))
+    if dtype != "bfloat16" and "linear_attention" in (config.get("layer_types") or ()):
+        raise ResourceError(not_on_cpu("its linear attention needs bfloat16", *ways_out))
+
+
+def require_importable(folder: Path) -> None:
+    """Raises ResourceError if vLLM's code for the model in `folder` needs torchvision, and that is
+    missing. Ray Serve would find that out only after several starts."""
+    config = json.loads((folder / "config.json").read_text())
+    if "vision_config" not in config or find_spec("torchvision"):
+        return
+    from vllm import ModelRegistry
+
+    for name in ModelRegistry.models.keys() & set(config.get("architectures") or ()):
+        try:
+            ModelRegistry.models[name].load_model_cls()
+        except ImportError as error:
+            reason = _NO_TORCHVISION if "torchvision" in str(error) else first_line(error)
+            raise ResourceError(not_on_cpu(reason)) from None
+
+
+def why_not_started(error: Exception) -> str:
+    """Why vLLM does not start; its processes write that only to this actor's log."""
+    message = first_line(error)
+    if "See root cause above" in message:
+        message = logged_cause() or message
+    if "failed to be inspected" in f"{message} {error}":
+        message = "its model cannot be imported" if find_spec("torchvision") else _NO_TORCHVISION
+    elif "validation error" in message:  # pydantic gives the reason on the next line
+        message = " ".join(str(error).splitlines()[1:2]).strip().partition(" [type=")[0]
+    return _NO_TORCHVISION if "torchvision" in message and not find_spec("torchvision") else message
+
+
+def is_of_the_model(reason: str) -> bool:
+    """Whether vLLM would fail for this `reason` with any settings."""
+    return "memory" not in reason.lower() and _OF_THE_MODEL.search(reason) is not None
+
+
+def not_on_cpu(reason: str, *ways_out: str) -> str:
+    """The message for a model that vLLM's CPU backend cannot run, with what would work."""
+    ways = ["use a GPU", *ways_out]
+    if re.search(r"(?i)bf(?:loat)?16", reason):
+        ways = ["set rollout.dtype=bfloat16 and rollout.upcast_on_cpu=false", "use a GPU"]
+    elif "torchvision" in reason:
+        ways = ["uv pip install --no-deps --torch-backend cpu torchvision==0.28.0", "use a GPU"]
+    return f"{NOT_ON_CPU} ({reason}); {', or '.join(ways)}"
+
+
+def logged_cause() -> str | None:
+    """The error of the last process of vLLM that failed, from this actor's log."""
+    if not ray.is_initialized():
+        return None
+    time.sleep(_LOG_S)  # until Ray's thread has written the log
+    log = Path(ray._private.worker.global_worker.get_out_file_path())
+    return cause_in(log.read_text(errors="replace"))
+
+
+def cause_in(log: str) -> str | None:
+    """The error of the last process of vLLM that failed, None if the log has none."""
+    return next(reversed(_CAUSE.findall(log)), None)

@@ -1,0 +1,90 @@
+"""Joins a Ray cluster or starts a private one."""
+
+import logging
+import os
+import shlex
+import socket
+import sys
+from contextlib import ExitStack
+from pathlib import Path
+from typing import Any
+
+import ray
+
+from haloforge.config import Settings
+from haloforge.console.progress import Report
+from haloforge.console.quiet import cluster_errors_to_stderr, loggers_to_files, quiet_ray_data
+from haloforge.errors import InputError, ResourceError, first_line
+from haloforge.model.precision import torch_build
+from haloforge.runtime.driver import LOADED
+from haloforge.runtime.private_ray import private_ray
+
+_CONNECT_S = 10.0
+_logs: list[Path] = []
+
+
+def connect(settings: Settings, report: Report, closing: ExitStack) -> bool:
+    """Joins the cluster that is named, or starts a private Ray, which ends with `closing`; True for
+    a private one."""
+    loggers_to_files()
+    cluster_errors_to_stderr()
+    address = settings.ray.address or os.environ.get("RAY_ADDRESS")
+    if address is not None and address.startswith(("http://", "https://")):
+        address = os.environ.get("RAY_ADDRESS", "")  # of the cluster that a job runs on
+        if not address or "://" in address:
+            raise InputError(
+                f"{settings.ray.address or address} is a job server: send the stage there with "
+                "`halo-forge submit`, or give the address of the cluster itself (host:6379)"
+            )
+    options: dict[str, Any] = {"log_to_driver": False, "logging_level": logging.ERROR}
+    token = "ray get-auth-token"
+    if address is not None:
+        _check_reachable(address)
+    try:
+        if address is not None:
+            context = ray.init(address, **options)
+        else:
+            options["num_cpus"] = settings.ray.num_cpus
+            options["object_store_memory"] = settings.ray.object_store_mb * 2**20
+            if torch_build()[1] is None:
+                options["num_gpus"] = 0  # Ray would count them, and trainers would use NCCL
+                if LOADED.exists():
+                    report.say(
+                        "this torch is the CPU build, so nothing runs on the GPU: "
+                        "`make clean venv STACK=gpu` installs the other"
+                    )
+            python = shlex.quote(sys.executable)
+            if python != sys.executable:  # Ray gives the path unquoted to the trainers' shell
+                options["runtime_env"] = {"py_executable": python}
+            context, file = closing.enter_context(private_ray(**options))
+            token = f"cat {shlex.quote(str(file))}"
+    except Exception as error:  # on a busy machine Ray raises errors of any class
+        raise ResourceError(
+            f"no Ray at {address or 'this machine'}: {first_line(error)}"
+        ) from error
+    quiet_ray_data()
+    where = f"http://{context.dashboard_url}" if context.dashboard_url else "not available"
+    report.say(f"Ray dashboard: {where} (its token: {token})")
+    _logs.append(log_folder())
+    report.say(f"Ray and engine logs: {_logs[-1]}")
+    return address is None
+
+
+def _check_reachable(address: str) -> None:
+    """Raises ResourceError where nothing listens at `address`: Ray itself would try for minutes."""
+    host, _, port = address.removeprefix("ray://").rpartition(":")
+    if not (host and port.isdigit()):
+        return  # such as 'auto'
+    try:
+        socket.create_connection((host, int(port)), _CONNECT_S).close()
+    except OSError as error:
+        raise ResourceError(f"no Ray at {address}: {error.strerror or error}") from None
+
+
+def ray_logs() -> Path | None:
+    """The logs of the Ray that this process used last; None where it used none."""
+    return _logs[-1] if _logs else None
+
+
+def log_folder() -> Path:
+    return Path(ray._private.worker._global_node.get_logs_dir_path())
