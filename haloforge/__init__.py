@@ -20,7 +20,14 @@ def __getattr__(name: str) -> Any:
     """Imports what `__all__` names on first use."""
     if name not in __all__:
         raise AttributeError(f"module 'haloforge' has no attribute {name!r}")
-    return getattr(import_module("haloforge.api"), name)
+    try:
+        return getattr(import_module("haloforge.api"), name)
+    except ModuleNotFoundError as error:
+        raise ModuleNotFoundError(
+            f"{error}; `halo-forge setup` installs all that haloforge needs, and `pip install "
+            "'haloforge[verify]'` what judging needs",
+            name=error.name,
+        ) from None
 
 
 class _CallablePackage(ModuleType):

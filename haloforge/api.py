@@ -13,7 +13,6 @@ file as `config`; `halo-forge config` lists them. They show their progress, resu
 called again, and raise a subclass of `haloforge.errors.HaloforgeError` where they cannot go on.
 """
 
-import os
 import threading
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -77,23 +76,22 @@ def score(
     ]
     if address is not None:
         return _on_cluster(rows, address, chosen)
-    from haloforge.doctor.machine import cpu_limit
+    from haloforge.store.cgroups import usable_cores
     from haloforge.verify.verifier import require_toolchains
 
     if chosen.own() is None:
         require_toolchains(chosen, checked)
     with _making:  # threads that begin at once would make one each
         verifier = _verifier(chosen)
-    cores = len(os.sched_getaffinity(0))  # with more programs at once none would keep to its time
-    with ThreadPoolExecutor(max(1, int(min(cores, cpu_limit() or cores)))) as pool:
+    with ThreadPoolExecutor(usable_cores()) as pool:
         return [Verdict(**verdict) for verdict in pool.map(verifier.verify, rows)]
 
 
 def problem_of(given: Given, entry_point: str | None = None) -> Problem:
     """The problem with these fields; `entry_point` is used only if its tests call a function.
     Raises InputError naming a wrong field."""
-    from haloforge.data.adapters.cases import judge_fields
     from haloforge.files.rows import without_nulls
+    from haloforge.tasks.forms.cases import judge_fields
     from haloforge.tasks.problems import parse_problem
 
     if isinstance(given, Problem):
@@ -136,7 +134,7 @@ def _verify_settings(given: JudgeSettings | None) -> "VerifySettings":
 
 def _within(problem: Problem, settings: "VerifySettings") -> Problem:
     """A time limit that the caller sets replaces the default one of a data set's calls."""
-    from haloforge.data.adapters.cases import LIMITS
+    from haloforge.tasks.forms.cases import LIMITS
     from haloforge.tasks.visible import stored_calls
 
     is_default = problem.limits == Limits(**LIMITS) and stored_calls(problem.test_code or "")
@@ -174,12 +172,14 @@ def prepare(
     from haloforge.data.plan import plan
     from haloforge.data.prepare import prepare
     from haloforge.data.sources import find_source
-    from haloforge.runtime.session import Session
+    from haloforge.files.streams import is_small
 
     planned = plan(find_source(dataset, copy, {}, False), Path(output), **choices)
     outputs = planned.outputs()
-    if planned.source.bundled:
+    if is_small((*planned.source.files, *planned.source.test_files)):
         return prepare(planned, Report(), outputs)
+    from haloforge.runtime.session import Session
+
     with Session(_settings("ray", None, {})) as session:
         return prepare(planned, session.report, outputs)
 

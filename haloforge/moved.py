@@ -25,6 +25,10 @@ _KEPT = {
         "benchmark.suites data.chat data.keys data.normalise data.problems "
         "data.samples data.sft data.showing data.suites"
     ),
+    "tasks.forms": (
+        "data.adapters.adapter data.adapters.answers data.adapters.cases data.adapters.fields "
+        "data.adapters.own data.adapters.problem data.adapters.verl"
+    ),
     "tasks.suites": (
         "benchmark.suites.catalogue benchmark.suites.loading "
         "data.suites.evalplus data.suites.humaneval data.suites.livecodebench "
@@ -70,11 +74,11 @@ MOVED = {
 NAMES = {
     "benchmark.results.Hardware": "store.machine.Hardware",
     "cli.render.rows.rows_console": "console.output.standard_output",
-    "data.adapters.contest.ContestOptions": "data.adapters.adapter.LanguageOptions",
-    "data.adapters.own.ProblemOptions": "data.adapters.adapter.LanguageOptions",
-    "data.adapters.own.adapt_chat": "data.adapters.answers.adapt_chat",
-    "data.adapters.own.adapt_problem": "data.adapters.problem.adapt_problem",
-    "data.adapters.own.asked": "data.adapters.own.prompt_fields",
+    "data.adapters.contest.ContestOptions": "tasks.forms.adapter.LanguageOptions",
+    "tasks.forms.own.ProblemOptions": "tasks.forms.adapter.LanguageOptions",
+    "tasks.forms.own.adapt_chat": "tasks.forms.answers.adapt_chat",
+    "tasks.forms.own.adapt_problem": "tasks.forms.problem.adapt_problem",
+    "tasks.forms.own.asked": "tasks.forms.own.prompt_fields",
     "data.generate.asking.Asked": "data.generate.asking.RequestCounts",
     "data.generate.asking.about_tokens": "data.generate.replies.about_tokens",
     "data.generate.generate.told": "data.generate.generate.cost_line",

@@ -140,7 +140,7 @@ class Run:
         )
         finish_training(work, target, base, info, "A card.\n")
 
-    def benchmark(self, session, policy, output, settings, on_card):
+    def benchmark(self, session, policy, output, settings, on_card, like):
         """What the scores say of the cycle whose folder this is in."""
         if output.parent.name == f"cycle_{self.benchmark_dies_in}":
             raise InfraError("an engine died")

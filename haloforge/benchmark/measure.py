@@ -6,6 +6,8 @@ from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
+import numpy as np
+
 from haloforge.benchmark.compare import distinct_names, protocol_of
 from haloforge.benchmark.exports import export_for_harness, export_samples
 from haloforge.benchmark.results import RESULTS, Result, Throughput, alike, read_result
@@ -17,11 +19,13 @@ from haloforge.model.bases import BUNDLED, BUNDLED_HUB_ID
 from haloforge.model.card import add_results
 from haloforge.model.policy import Policy
 from haloforge.model.probe import stored_check
+from haloforge.model.trained_on import trained_on
 from haloforge.observe.environment import environment
 from haloforge.runtime.default_model import FORMER_GPU_DEFAULT
 from haloforge.runtime.repairing import repair_and_judge
 from haloforge.runtime.sampling import Draw, draw_and_judge
 from haloforge.runtime.session import Session
+from haloforge.schema import Problem
 from haloforge.store.layout import IDENTITY
 from haloforge.store.machine import Environment
 from haloforge.store.problems_table import write_problems
@@ -30,8 +34,9 @@ from haloforge.store.run import Identity, identity_of, open_run, write_atomic
 from haloforge.store.shards import Judged, read_judged, working_seconds
 from haloforge.store.storage import apart
 from haloforge.tasks.chat import begun_answer, render_prompt
+from haloforge.tasks.keys import question_of
 from haloforge.tasks.measured import official_suite, problems_to_measure, with_protocol
-from haloforge.tasks.problems import prompts_digest
+from haloforge.tasks.problems import begun_with, prompts_digest
 from haloforge.tasks.suites.protocol import OFFICIAL, OWN
 
 
@@ -42,16 +47,19 @@ def benchmark(
     fresh: bool = False,
     settings: Settings | None = None,
     on_card: bool = True,
+    like: Path | None = None,
 ) -> Result:
     """Measures `policy` on `benchmark.prompts`; writes samples and `results.json` to `output` and,
-    if `on_card`, the result to the model card. `settings` replace the session's own.
+    if `on_card`, the result to the model card. `settings` replace the session's own. The problems
+    are read as for the benchmark in the folder `like`, which this one will be compared with.
 
     Raises what `draw_and_judge` raises, and InputError where `output` holds another run.
     """
     settings = (settings or session.settings).model_copy(update={"model": policy.name})
     settings = with_protocol(settings if fresh else as_begun(settings, output))
     chosen = settings.benchmark
-    problems, excluded, suite = problems_to_measure(settings, session.chats_with(policy))
+    begun = None if fresh else begun_with(output, like)
+    problems, excluded, suite = problems_to_measure(settings, session.chats_with(policy), begun)
     sampling = benchmark_sampling(settings)
     identity: Identity = {
         "what": "benchmark",
@@ -86,6 +94,7 @@ def benchmark(
             f"{plural(len(problems), 'problem')}, prompt style {suite['prompt_style']}, protocol "
             f"{settings.benchmark.protocol}"
         )
+    _warn_of_training(session, policy, problems, title)
     run = open_run(output, identity, fresh, noted)
     save_settings(settings, output)
     write_problems(output, problems)
@@ -114,6 +123,20 @@ def benchmark(
     if on_card and policy.folder is not None:
         add_results(policy.folder, _title(result), {m: str(e) for m, e in result.measures.items()})
     return result
+
+
+def _warn_of_training(
+    session: Session, policy: Policy, problems: Sequence[Problem], title: str
+) -> None:
+    known = trained_on(policy.folder or policy.base.path)
+    seen = np.isin(np.fromiter(map(question_of, problems), np.uint64), known)
+    if seen.any():
+        first = problems[int(seen.argmax())].problem_id
+        session.report.warn(
+            f"{title}: warning: the model was trained on {seen.sum()} of these "
+            f"{plural(len(problems), 'problem')}, such as '{first}', so the result overstates what "
+            "it can do on new ones"
+        )
 
 
 def as_begun(settings: Settings, output: Path) -> Settings:
@@ -158,9 +181,11 @@ def benchmark_all(
     named = dict(zip(folders, policies, strict=True))
     bases = list(dict.fromkeys(policy.base.digest for policy in policies))
     order = sorted(named, key=lambda name: bases.index(named[name].base.digest))
+    first = next((folder for folder in folders.values() if begun_with(folder)), None)
     session.expected_rank = max(each.lora_rank for each in policies)
     results = {
-        name: benchmark(session, named[name], folders[name], fresh, settings) for name in order
+        name: benchmark(session, named[name], folders[name], fresh, settings, like=first)
+        for name in order
     }
     return alike({name: results[name] for name in folders})
 

@@ -15,6 +15,7 @@ from haloforge.cli.options import (
     settings_of,
     shared_options,
 )
+from haloforge.cli.starting import say_starting
 from haloforge.console.names import plural
 from haloforge.console.output import json_option, show
 
@@ -143,6 +144,7 @@ def _measure(
     fresh: bool,
 ) -> "list[tuple[str | None, dict[str, Result], dict[str, Path]]]":
     """Each suite with the models' results and folders; without a suite its name is None."""
+    say_starting(settings)
     from haloforge.benchmark.measure import begun_in, benchmark_all, output_folders
     from haloforge.runtime.session import Session
     from haloforge.store.remote import run_folder

@@ -10,6 +10,7 @@ import click
 from haloforge.cli.data_generate import generate_command
 from haloforge.cli.data_tools import prompts_command, show_command, split_command
 from haloforge.cli.options import FILE, PLACE, purpose_option, settings_of, shared_options
+from haloforge.cli.starting import needs_ray, processing, say_starting
 from haloforge.console.names import plural
 from haloforge.console.output import json_option, show, standard_output, to_stderr
 
@@ -89,7 +90,6 @@ def prepare_command(
     OUTPUT.meta.json says what was read, and what was left out and why. Only files that this command
     wrote from the same data set are replaced.
     """
-    from haloforge.console.progress import Report
     from haloforge.data.plan import catalogue, plan
     from haloforge.data.prepare import prepare, preview
     from haloforge.data.sources import find_source
@@ -111,13 +111,9 @@ def prepare_command(
         first = preview(planned, shown=3)
         show(as_json, lambda: asdict(first), lambda: print_preview(standard_output(), first))
         return
-    if source.bundled:
-        done = prepare(planned, Report(), outputs)
-    else:
-        from haloforge.runtime.session import Session
-
-        with Session(settings) as session:
-            done = prepare(planned, session.report, outputs)
+    to_stderr(f"Reading {source.origin} ...")
+    with processing(settings, (*source.files, *source.test_files)) as report:
+        done = prepare(planned, report, outputs)
     from haloforge.cli.render.data_trees import prepared_tree
 
     show(as_json, lambda: prepared_tree(done), lambda: _summary(done))
@@ -226,10 +222,10 @@ def validate_command(
     Only files that this command wrote from the same FILES are replaced.
     """
     from haloforge.data.validate.fix import ids_output, outputs_of, write_ids
+    from haloforge.data.validate.here import Here
     from haloforge.data.validate.report import print_findings, write_report
     from haloforge.data.validate.validate import Rules, files_of, validate
     from haloforge.errors import HaloforgeError
-    from haloforge.runtime.session import Session
 
     settings = settings_of(config, assignments, address, model=model)
     if against and no_contamination:
@@ -241,8 +237,15 @@ def validate_command(
     inputs = files_of(files)
     fixed, report_output = outputs_of(inputs, against, fix, report, fresh)
     weak_output = ids_output(weak, [*inputs, *against, fix, report], fresh) if weak else None
-    with Session(settings) as session:
-        findings = validate(session, inputs, rules, settings.model, against, fixed)
+    if needs_ray(settings, inputs):
+        say_starting(settings)
+        from haloforge.runtime.session import Session
+
+        with Session(settings) as session:
+            findings = validate(session, inputs, rules, settings.model, against, fixed)
+    else:
+        to_stderr(f"Validating {', '.join(files)} ...")
+        findings = validate(Here(settings), inputs, rules, settings.model, against, fixed)
     show(as_json, lambda: findings, lambda: print_findings(findings))
     if report_output is not None:
         write_report(report_output, findings)

@@ -6,7 +6,8 @@ from typing import Any
 import click
 
 from haloforge.cli.options import FILE, FOLDER, PLACE, settings_of, settings_options, shared_options
-from haloforge.console.output import json_option, show, standard_output
+from haloforge.cli.starting import processing
+from haloforge.console.output import json_option, show, standard_output, to_stderr
 
 
 @click.command("split")
@@ -36,10 +37,9 @@ def split_command(
     outputs = into_parts(file, output, shares, fresh)
     from haloforge.cli.render.data_trees import parts_tree
     from haloforge.cli.render.rows import print_parts
-    from haloforge.runtime.session import Session
 
-    with Session(settings) as session:
-        done = split(file, output, shares, settings.seed, session.report, outputs)
+    with processing(settings, outputs.files) as report:
+        done = split(file, output, shares, settings.seed, report, outputs)
 
     def text() -> str:
         print_parts(standard_output(), done)
@@ -68,18 +68,18 @@ def show_command(file: str, rows: int, as_json: bool, **options: Any) -> None:
     from haloforge.files.streams import list_files
     from haloforge.model.bases import BUNDLED, Base
     from haloforge.model.policy import resolve_policy
-    from haloforge.runtime.session import Session
 
-    list_files(file)  # a missing file is reported before Ray starts
-    with Session(settings) as session:
+    files = list_files(file)
+    to_stderr(f"Reading {file} ...")
+    with processing(settings, files) as report:
         base: Base | None = None
         try:
             base = resolve_policy(settings.model or BUNDLED).base
         except ResourceError as error:
             if settings.model is not None:
                 raise
-            session.report.say(f"characters are counted, not tokens: {error}")
-        shown = look_at(file, rows, settings.seed, base, session.report)
+            report.say(f"characters are counted, not tokens: {error}")
+        shown = look_at(file, rows, settings.seed, base, report)
     show(as_json, lambda: shown_tree(shown), lambda: print_shown(standard_output(), shown))
 
 
@@ -101,12 +101,11 @@ def prompts_command(
     from haloforge.cli.render.data_trees import prompts_tree
     from haloforge.data.prompts import RULE, write_prompts
     from haloforge.data.written import rewriting
-    from haloforge.runtime.session import Session
     from haloforge.tasks.problems import untested_warning
 
     outputs = rewriting(file, [output], RULE, fresh)
-    with Session(settings) as session:
-        done = write_prompts(file, output, limit, session.report, outputs)
+    with processing(settings, outputs.files) as report:
+        done = write_prompts(file, output, limit, report, outputs)
     text = f"{output}: {done.written} prompts of {done.read} rows, {done.tested} with tests"
     if untested := untested_warning(done.written - done.tested, done.written):
         text += f"\n{untested}"

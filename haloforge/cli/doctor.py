@@ -6,7 +6,7 @@ from typing import Any
 import click
 
 from haloforge.cli.options import setting, settings_of, settings_options
-from haloforge.console.output import json_option, show
+from haloforge.console.output import json_option, show, to_stderr
 
 
 @click.command("doctor")
@@ -32,6 +32,7 @@ def doctor_command(run: bool, parts: tuple[str, ...], as_json: bool, **options: 
     "advice"}]}, where a status is ok, warning or fault.
     """
     settings = settings_of(**options)
+    to_stderr("Checking this machine ...")
     from rich.console import Console
 
     from haloforge.cli.render.findings import print_findings

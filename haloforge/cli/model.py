@@ -6,7 +6,7 @@ from typing import Literal
 import click
 
 from haloforge.cli.options import FOLDER, fresh_option
-from haloforge.console.output import json_option, show
+from haloforge.console.output import json_option, show, to_stderr
 
 
 @click.group("model")
@@ -42,12 +42,17 @@ def merge(
     check: bool = True,
 ) -> None:
     """Writes an adapter and its base as one plain model folder."""
-    from haloforge.model.export import export_merged
+    from haloforge.model.names import check_model
     from haloforge.model.policy import resolve_policy
     from haloforge.store.outputs import Outputs, never
 
     outputs = Outputs([output], never, fresh)
+    check_model(model)
     policy = resolve_policy(model)
+    policy.require_mergeable()
+    to_stderr(f"Merging {policy.name} into its base ...")
+    from haloforge.model.export import export_merged
+
     with outputs.making() as [folder]:
         merged = export_merged(policy, folder, dtype, check)
     if merged.warning:

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from haloforge.cli.options import model_option, run_options, setting, settings_of, shared_options
+from haloforge.cli.starting import say_starting
 from haloforge.console.output import json_option, show, to_stderr
 
 if TYPE_CHECKING:
@@ -51,6 +52,10 @@ def demo_command(fresh: bool, as_json: bool, **options: Any) -> None:
 
 
 def _run(settings: "Settings", fresh: bool, as_json: bool) -> None:
+    from haloforge.stages.preflight import check_pipeline
+
+    check_pipeline(settings, fresh)
+    say_starting(settings)
     from haloforge.cli.render.before_after import before_and_after
     from haloforge.cli.render.tables import results_table
     from haloforge.cli.render.trees import pipeline_tree

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from haloforge.cli.options import confirm_start, plan_text, setting, settings_of, train_options
+from haloforge.cli.starting import say_starting
 from haloforge.console.output import json_option, show, standard_output
 
 if TYPE_CHECKING:
@@ -79,6 +80,7 @@ def train(fresh: bool, dry_run: bool, as_json: bool, **options: Any) -> None:
         return
     if not confirm_start(options, "raft__prompts", plan):
         return
+    say_starting(settings)
     from haloforge.cli.render.runs import raft_table
     from haloforge.cli.render.trees import raft_tree
     from haloforge.raft.cycle import raft
@@ -101,9 +103,12 @@ def _as_asked(problem: "Problem", settings: "Settings") -> dict[str, Any]:
     """The fields of `problem`, with all turns in `messages`: the system prompt of the checkpoint's
     training or of the settings, and the given beginning of the answer."""
     from haloforge.model.adapter import INFO_FILE, read_info
+    from haloforge.model.names import model_in
     from haloforge.tasks.problems import answer_start
 
-    folder = Path(settings.raft.checkpoint or settings.model or "").expanduser()
+    folder = Path(
+        model_in(name) if (name := settings.raft.checkpoint or settings.model) else ""
+    ).expanduser()
     trained = (folder / INFO_FILE).is_file()
     turns = problem.turns(read_info(folder).system if trained else settings.system)
     if start := answer_start(problem):

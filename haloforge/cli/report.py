@@ -5,7 +5,7 @@ from pathlib import Path
 import click
 
 from haloforge.cli.options import LOCAL, fresh_option
-from haloforge.console.output import json_option, show
+from haloforge.console.output import json_option, show, to_stderr
 from haloforge.errors import InputError
 
 
@@ -18,10 +18,12 @@ def report_command(run: Path, as_json: bool, fresh: bool) -> None:
 
     RUN is the folder of a pipeline, of RAFT, of SFT or of a benchmark, finished or not.
     """
-    from haloforge.report.page import is_run, write_page
-
     if not run.is_dir():
         raise InputError(f"{run}: no folder")
+    if any(run.glob("*.json")):  # or it is no run, which the next line says
+        to_stderr(f"Reading {run} ...")
+    from haloforge.report.page import is_run, write_page
+
     if not is_run(run):
         raise InputError(
             f"{run}: no run folder, neither of a pipeline, of RAFT, of SFT nor of a benchmark"

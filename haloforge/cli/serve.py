@@ -6,6 +6,7 @@ from typing import Any
 import click
 
 from haloforge.cli.options import setting, settings_of, settings_options
+from haloforge.cli.starting import say_starting
 
 
 @click.command("serve")
@@ -35,10 +36,12 @@ def serve_command(detach: bool, serve__models: tuple[str, ...], **options: Any) 
     # LoRA adapters are applied at run time, several at once: none is merged into its base.
     options |= {"serve__models": list(serve__models) or None, "rollout__policy_swap": "lora"}
     settings = settings_of(**options)
-    from haloforge.runtime.session import Session
     from haloforge.stages.preflight import check_serve
 
     check_serve(settings)
+    say_starting(settings)
+    from haloforge.runtime.session import Session
+
     with Session(settings) as session:
         os.environ.setdefault("VLLM_LOGGING_LEVEL", "ERROR")  # Ray's workers run already
         from haloforge.serve.run import run_app

@@ -5,6 +5,7 @@ from typing import Any
 import click
 
 from haloforge.cli.options import confirm_start, setting, settings_of, share_or_file, train_options
+from haloforge.cli.starting import say_starting
 from haloforge.console.output import json_option, show
 
 
@@ -45,6 +46,7 @@ def train(fresh: bool, show_batch: bool, dry_run: bool, as_json: bool, **options
     plan = {"data": settings.sft.data, "output": settings.sft.output}
     if not (show_batch or dry_run or confirm_start(options, "sft__data", plan)):
         return
+    say_starting(settings)
     from haloforge.cli.render.runs import training_table
     from haloforge.cli.render.training import preview_text, preview_tree
     from haloforge.cli.render.trees import trained_tree

@@ -6,7 +6,7 @@ from typing import Any
 import click
 
 from haloforge.cli.options import FOLDER, integers, settings_of, shared_options
-from haloforge.console.output import json_option, show
+from haloforge.console.output import json_option, show, to_stderr
 
 
 @click.command("study")
@@ -32,6 +32,7 @@ def study_command(
         settings_of(**options, seed=seed, output=place)
         for seed, place in zip(seeds, places, strict=True)
     ]
+    to_stderr(f"study: seeds {', '.join(map(str, seeds))}")
     from haloforge.stages.study import study
 
     pooled = study(runs, results, fresh)

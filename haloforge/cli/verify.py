@@ -7,7 +7,7 @@ import click
 
 from haloforge.cli.options import FILE, LOCAL, PLACE, setting, settings_of, shared_options
 from haloforge.console.names import plural
-from haloforge.console.output import json_option, show
+from haloforge.console.output import json_option, show, to_stderr
 
 if TYPE_CHECKING:
     from haloforge.config import Settings
@@ -54,6 +54,8 @@ def _samples(
     fresh: bool,
     as_json: bool,
 ) -> None:
+    if source.exists():
+        to_stderr(f"Reading {source} ...")
     from haloforge.cli.render.tables import scores_table
     from haloforge.cli.render.trees import scores_tree
     from haloforge.console.progress import Report
@@ -79,6 +81,7 @@ def _samples(
 def _references(
     settings: "Settings", source: str, output: Path | None, fresh: bool, as_json: bool
 ) -> None:
+    to_stderr(f"Reading {source} ...")
     from haloforge.cli.render.tables import proofs_table
     from haloforge.cli.render.trees import proofs_tree
     from haloforge.errors import HaloforgeError, InfraError

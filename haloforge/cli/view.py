@@ -30,6 +30,7 @@ def view_command(run: Path, host: str, port: int, require_token: bool) -> None:
 @click.option("--source", help="samples, evaluation, or a benchmark's name.")
 @click.option("--outcome", multiple=True, help="compile_error, passed, ...; may be repeated.")
 @click.option("--problem", default="", help="An id, or a part of ids.")
+@click.option("--text", default="", help="Text to look for in completions and diagnostics.")
 @click.option("--min-reward", type=float)
 @click.option("--max-reward", type=float)
 @click.option("--kept/--not-kept", default=None, help="Whether its cycle trained on it.")
@@ -40,7 +41,11 @@ def view_command(run: Path, host: str, port: int, require_token: bool) -> None:
     help="reward, -reward (the highest first), tokens, -tokens; commits: as they came.",
 )
 @click.option("--limit", default=20, show_default=True, type=click.IntRange(min=1))
-@click.option("--full", is_flag=True, help="Prompt, code and diagnostics of each.")
+@click.option(
+    "--full",
+    is_flag=True,
+    help="Show the prompt, the code, the failed test and why it was not trained on.",
+)
 @click.option("--json", "as_json", is_flag=True, help="JSON lines with every stored field.")
 def samples_command(
     run: Path, outcome: tuple[str, ...], limit: int, full: bool, as_json: bool, **filters: Any

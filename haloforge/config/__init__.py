@@ -16,7 +16,7 @@ from haloforge.config.raft import RaftSettings
 from haloforge.config.serve import ServeSettings
 from haloforge.console.secrets import redacted
 from haloforge.errors import InputError
-from haloforge.files.specs import read_text, read_yaml
+from haloforge.files.specs import check_yaml, read_yaml, yaml_text
 from haloforge.rollout.settings import RolloutSettings
 from haloforge.schema import Row, Section
 from haloforge.store.outputs import archive
@@ -153,6 +153,7 @@ def load_settings(
         if not equals:
             raise InputError(f"--set {assignment}: expected section.key=value")
         try:
+            check_yaml(text, f"--set {name}")
             value = yaml.safe_load(text)
         except yaml.YAMLError:
             value = text
@@ -163,7 +164,7 @@ def load_settings(
     except ValidationError as error:
         fault = error.errors()[0]
         key, message = ".".join(map(str, fault["loc"])), fault["msg"].removeprefix("Value error, ")
-        raise InputError(f"setting {key}: {message} (found {fault['input']!r})") from None
+        raise InputError(f"setting {key}: {message} (found {fault['input']!r:.200})") from None
     _check_secrets(settings)
     return settings
 
@@ -199,20 +200,21 @@ def save_settings(settings: Settings, folder: Path) -> None:
 
 def dumped(tree: Any) -> str:
     """A tree of settings as YAML, in its order."""
-    return str(yaml.safe_dump(tree, sort_keys=False))
+    return str(yaml.safe_dump(tree, sort_keys=False, allow_unicode=True))
 
 
 def _is_dumped(path: Path) -> bool:
     """Whether the file is exactly as `save_settings` writes it."""
     try:
         text = path.read_text(encoding="utf-8")
-        return text == dumped(yaml.safe_load(text))
-    except (OSError, ValueError, yaml.YAMLError):
+        tree = read_yaml(text, str(path))
+        return text in (dumped(tree), yaml.safe_dump(tree, sort_keys=False))  # earlier, in ASCII
+    except (OSError, ValueError, InputError):
         return False
 
 
 def _read(path: Path) -> dict[str, Any]:
-    tree = read_yaml(read_text(path), str(path))
+    tree = read_yaml(yaml_text(path), str(path))
     if tree is None:
         return {}
     if not isinstance(tree, dict):

@@ -7,8 +7,6 @@ from typing import Any, Literal
 import pyarrow as pa
 
 from haloforge.data.adapters import Adapted, LeftOut
-from haloforge.data.adapters.adapter import no_problem
-from haloforge.data.adapters.own import adapt_own, prompt_fields
 from haloforge.data.sources import Source
 from haloforge.errors import InputError
 from haloforge.files.jsonl import json_object
@@ -16,6 +14,8 @@ from haloforge.files.rows import Row
 from haloforge.schema import Message, asked_turns
 from haloforge.tasks.chat import MARKS, render, tokenizer_in
 from haloforge.tasks.conversations import with_input
+from haloforge.tasks.forms.adapter import no_problem
+from haloforge.tasks.forms.own import adapt_own, prompt_fields
 from haloforge.tasks.keys import digest64, encodable, turns_digest
 from haloforge.tasks.problems import parse_problem
 from haloforge.tasks.sft import to_chatml
@@ -29,15 +29,16 @@ MOST_BESIDE = 2**16
 
 LINES = pa.schema(
     [
-        *((name, pa.string()) for name in ("row", "problem", "left_out", "fault")),
-        *((name, pa.uint64()) for name in ("prompt", "group", "name", "read")),
+        *((name, pa.string()) for name in ("row", "problem", "left_out", "fault", "ignored")),
+        *((name, pa.uint64()) for name in ("prompt", "group", "name", "language", "read")),
         *((name, pa.bool_()) for name in ("untested", "stops")),
     ]
 )
 """What `write` makes of a row: `row` is its line in the output, and `problem` its line in a file of
-problems, if that differs. `prompt`, `group`, `name` (its id) and `read` (the whole row) are
-digests; of an `untested` problem only compiling is judged. A row without a line has the reason in
-`left_out`, and place and field in `fault` if it is invalid, which `stops` users' own files."""
+problems, if that differs. `prompt`, `group`, `name` (its id), `language` and `read` (the whole row)
+are digests; of an `untested` problem only compiling is judged. A row without a line has the reason
+in `left_out`, and place and field in `fault` if it is invalid, which `stops` users' own files.
+`ignored` has its unknown columns, as JSON."""
 
 
 @dataclass(frozen=True)
@@ -58,17 +59,19 @@ def write(rows: pa.Table, writing: Writing) -> pa.Table:
 
 def line_of(place: str, text: str, writing: Writing) -> dict[str, Any]:
     """One row as one of LINES."""
-    read = {"read": digest64(text)}
+    read: dict[str, Any] = {"read": digest64(text)}
     try:
         row = json_object(text, place)
     except InputError as error:  # the file is broken, in whatever set
         return {**read, "left_out": "not JSON", "fault": encodable(error), "stops": True}
     try:
-        line = _line(_adapted(row, place, writing), place, writing)
+        adapted = _adapted(row, place, writing)
+        line = _line(adapted, place, writing)
     except InputError as error:
         fault = encodable(error)  # which may quote the row
         reason = fault.removeprefix(f"{place}: ")
         return {**read, "left_out": reason, "fault": fault, "stops": writing.source.strict}
+    read |= {"ignored": json.dumps(sorted(adapted.ignored))} if adapted.ignored else {}
     return read | (line if isinstance(line, dict) else {"left_out": encodable(line.reason)})
 
 
@@ -118,6 +121,7 @@ def _line(adapted: Adapted, place: str, writing: Writing) -> dict[str, Any] | Le
         "prompt": prompt,
         "group": digest64(fields["group"]),
         "name": digest64(fields["problem_id"]),
+        "language": digest64(fields.get("language")),
         "untested": problem is None and fields.get("judge", "compile") == "compile",
     }
 

@@ -1,6 +1,6 @@
 """`data prepare`: writes a data set as rows to train on or problems to solve, and holds a part out.
 
-Rows are read once. Their lines go to a compressed scratch file, while memory keeps some 32 bytes of
+Rows are read once. Their lines go to a compressed scratch file, while memory keeps some 40 bytes of
 digests a row; these decide what is held out, and the lines are copied to their files.
 """
 
@@ -28,13 +28,16 @@ from haloforge.files.jsonl import write_lines
 from haloforge.files.streams import ROWS, read_file, row_tables
 from haloforge.store.outputs import Outputs
 from haloforge.tasks.keys import Digests, Mask, components, firsts, held_out
+from haloforge.tasks.notes import ignored_line
 from haloforge.tasks.problems import starter_problems
 
 _REASONS = 50
+_EMPTY = "the file is empty; expected rows, such as one JSON object a line"
+_REPEATED = "its prompt is an earlier row's"
 LOOKED_AT = 1000
 """Rows that a preview is made of."""
 _SCRATCH = ("row", "problem")
-_KEPT = ("prompt", "group", "name", "untested")
+_KEPT = ("prompt", "group", "name", "language", "untested")
 
 
 @dataclass(frozen=True)
@@ -53,18 +56,20 @@ class Prepared:
 
 
 def prepare(plan: Plan, report: Report, outputs: Outputs | None = None) -> Prepared:
-    """Writes `plan.output`, and `test.jsonl` beside it, each with its sidecar. Ray must be up, but
-    for a bundled set. `outputs` are those of the plan, if it was asked for them before.
+    """Writes `plan.output`, and `test.jsonl` beside it, each with its sidecar. Ray does the work if
+    it is up. `outputs` are those of the plan, if it was asked for them before.
 
     Held out is the source's own test split if it has one, else `test_fraction` of the problems,
     drawn by `seed`; rows with the same prompt or group stay together. Problems are written once for
-    each prompt. Raises InputError if nothing is left to train on.
+    each prompt and language. Raises InputError if nothing is left to train on.
     """
     with (outputs or plan.outputs()).making() as made:
         # The scratch file is deleted with its folder.
         pool = _Pool(plan, made[0].with_name(f"{made[0].name}.scratch"))
         with report.stage("data: reading", plan.source.rows, "rows") as stage:
             pool.columns = gather(_first_pass(pool, stage.advance), _KEPT)
+        if pool.ignored:
+            report.say(ignored_line(plan.source.origin, pool.ignored))
         trained, tested = _parts(pool)
         if not trained.any():
             raise InputError(_nothing(pool))
@@ -84,6 +89,7 @@ class _Pool:
     kept: Counter[str] = field(default_factory=Counter)
     left_out: dict[str, Counter[str]] = field(default_factory=lambda: defaultdict(Counter))
     digest: Any = field(default_factory=hashlib.sha256)
+    ignored: set[str] = field(default_factory=set)
 
 
 def _first_pass(pool: _Pool, advance: Callable[[int], None]) -> Iterator[pa.Table]:
@@ -97,6 +103,7 @@ def _first_pass(pool: _Pool, advance: Callable[[int], None]) -> Iterator[pa.Tabl
         for part in ["train"] if pool.plan.keep_all else ["train", "test"]:
             for table in _tables(pool.plan, tests=part == "test"):
                 advance(table.num_rows)
+                pool.ignored |= _ignored_in(table)
                 pool.read[part] += table.num_rows
                 if part == "train":
                     pool.digest.update(table["read"].to_numpy().tobytes())
@@ -121,6 +128,11 @@ def _tables(plan: Plan, tests: bool) -> Iterator[pa.Table]:
         yield write(pa.Table.from_pylist(rows, schema=ROWS), writing)
     elif files := source.test_files if tests else source.files:
         yield from made_of_rows(files, LINES, line_of, writing=writing)
+
+
+def _ignored_in(table: pa.Table) -> set[str]:
+    lists = pc.unique(table["ignored"].drop_null()).to_pylist()
+    return {name for each in lists for name in json.loads(each)}
 
 
 def _kept_of(table: pa.Table, left_out: Counter[str], first: bool) -> pa.Table:
@@ -166,17 +178,19 @@ def _parts(pool: _Pool) -> tuple[Mask, Mask]:
 
 
 def _distinct(pool: _Pool, chosen: Mask, left_out: Counter[str]) -> Mask:
-    """Of the rows `chosen` the first with each prompt and id. Users' own ids must be unique."""
+    """Of the rows `chosen` the first with each prompt and id in each language. Users' own ids must
+    be unique."""
     places = np.flatnonzero(chosen)
-    once = places[firsts(pool.columns["prompt"][places])]
-    unique = once[firsts(pool.columns["name"][once])]
+    languages = pool.columns["language"]
+    once = places[firsts(pool.columns["prompt"][places] ^ languages[places])]
+    unique = once[firsts(pool.columns["name"][once] ^ languages[once])]
     if len(unique) < len(once) and pool.plan.source.strict and pool.plan.purpose == "problems":
         first = np.isin(np.arange(len(chosen)), np.setdiff1d(once, unique)[:1])
         row = json.loads(next(_chosen_lines(pool.scratch, "row", first)))
         raise InputError(
             f"{row['source']}: field 'problem_id': '{row['problem_id']}' is that of two prompts"
         )
-    left_out["its prompt is an earlier row's"] += len(places) - len(once)
+    left_out[_REPEATED] += len(places) - len(once)
     left_out["its id is that of another prompt"] += len(once) - len(unique)
     return np.isin(np.arange(len(chosen)), unique)
 
@@ -184,7 +198,7 @@ def _distinct(pool: _Pool, chosen: Mask, left_out: Counter[str]) -> Mask:
 def _nothing(pool: _Pool) -> str:
     origin, read = pool.plan.source.origin, pool.read["train"]
     if not read:
-        return f"{origin}: the file is empty; expected rows, such as one JSON object a line"
+        return f"{origin}: {_EMPTY}"
     most = pool.left_out["train"].most_common(3)
     reasons = "; ".join(f"{count}: {reason}" for reason, count in most)
     return f"{origin}: none of {read} rows is left to train on ({reasons})"
@@ -268,7 +282,16 @@ def preview(plan: Plan, shown: int) -> Preview:
         table = write(next(row_tables(rows, LOOKED_AT)), writing)
         complete = next(rows, None) is None
     left_out: Counter[str] = Counter()
+    if not table.num_rows:
+        raise InputError(f"{plan.source.origin}: {_EMPTY}")
     lines = _kept_of(table, left_out, first=True)
+    if ignored := _ignored_in(table):
+        Report().say(ignored_line(plan.source.origin, ignored))
+    if plan.purpose == "problems":
+        keys = gather([lines], ("prompt", "language"))
+        distinct = firsts(keys["prompt"] ^ keys["language"])
+        left_out += Counter({_REPEATED: int((~distinct).sum())})
+        lines = lines.filter(pa.array(distinct))
     first = [json.loads(line) for line in lines["row"].slice(0, shown).to_pylist()]
     counts = dict(left_out.most_common())
     untested = lines["untested"].to_pylist().count(True)

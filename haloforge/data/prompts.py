@@ -12,13 +12,13 @@ from numpy.typing import NDArray
 
 from haloforge.console.progress import Report
 from haloforge.console.sanitize import one_line
-from haloforge.data.adapters.own import beside_answer, showing_problem
 from haloforge.data.sidecar import lineage, write_sidecar
 from haloforge.data.written import LEFT_OUT, Rewriting, gather, made_of_rows, rewriting, write_rows
 from haloforge.errors import InputError
 from haloforge.files.rows import Row, without_nulls
 from haloforge.files.streams import read_file, with_progress
 from haloforge.tasks.conversations import TOOL, own_form, parse_row, question_in, turns_of
+from haloforge.tasks.forms.own import beside_answer, problem_fields, showing_problem
 from haloforge.tasks.keys import digest64
 from haloforge.tasks.problems import is_answered
 
@@ -27,11 +27,13 @@ FOUND = pa.schema(
         ("row", pa.string()),
         ("prompt", pa.uint64()),
         ("problem", pa.uint64()),
+        ("name", pa.uint64()),
         ("tested", pa.bool_()),
         ("bytes", pa.int64()),
     ]
 )
-"""A row's problem as JSON, digests of its prompt and id, and whether it has tests."""
+"""A row's problem as JSON, digests of its prompt, its id, and its id with its language, and whether
+it has tests."""
 RULE = "prompts"
 _IN_PROMPT = {"prompt", "messages", "prefix", "answer_start", "stop"}
 
@@ -53,7 +55,7 @@ def write_prompts(
     made_of: Rewriting | None = None,
 ) -> Prompts:
     """Writes the problems that the rows of `source` ask, in their order, to `output` with a
-    sidecar. Ray must be up; `made_of` is the result of `rewriting`, if that was checked before.
+    sidecar. `made_of` is the result of `rewriting`, if that was checked before.
 
     Of the rows with one prompt the first that has tests is taken, else the first. `limit` takes
     that many, the same ones in any order of rows, as `fixed_subset` does. Raises InputError naming
@@ -67,15 +69,15 @@ def write_prompts(
         schema = pa.schema([FOUND.field(each) for each in only])
         return with_progress(made_of_rows(files, schema, _problem), files, name, report)
 
-    numbers = ["prompt", "problem", "tested"]
+    numbers = ["prompt", "problem", "name", "tested"]
     keys = gather(blocks([*numbers, "bytes"], "reading rows"), numbers)
     read = len(keys["prompt"])
     if not read:
         raise InputError(f"{source}: holds no rows")
     distinct = first_of_each(keys["prompt"], keys["tested"])
-    ids, counts = np.unique(keys["problem"][distinct], return_counts=True)
+    ids, counts = np.unique(keys["name"][distinct], return_counts=True)
     if (counts > 1).any():
-        first = int(np.argmax(keys["problem"] == ids[counts > 1][0]))
+        first = int(np.argmax(keys["name"] == ids[counts > 1][0]))
         # If that row is gone meanwhile, `write_rows` raises.
         for place, line in islice(chain.from_iterable(map(read_file, files)), first, None):
             name = one_line(str(parse_row(line, place).get("problem_id")))
@@ -117,8 +119,9 @@ def _problem(place: str, line: str) -> dict[str, Any]:
     fields = problem.model_dump(exclude_defaults=True, exclude=derived)
     return {
         "row": json.dumps(fields, ensure_ascii=False),
-        "prompt": digest64(problem.prefix or str(problem.turns())),
+        "prompt": digest64(problem.prefix or str(problem.turns()), problem.language),
         "problem": digest64(problem.problem_id),
+        "name": digest64(problem.problem_id, problem.language),
         "tested": problem.judge != "compile",
         "bytes": len(line),
     }
@@ -131,7 +134,7 @@ def asked_row(row: dict[str, Any], place: str) -> dict[str, Any]:
     if any(turn["role"] == TOOL for turn in turns):
         raise InputError(f"{place}: it has turns of tools; `data prepare` leaves those rows out")
     if "text" not in row and not is_answered(turns):
-        return row
+        return problem_fields(Row(row, place))
     beside = beside_answer(Row(row, place), tested=True)
     question = turns[:-1] if is_answered(turns) else turns
     if not any(turn["role"] == "user" for turn in question):

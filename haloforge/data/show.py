@@ -56,7 +56,7 @@ class Shown:
 
 
 def show(source: str, rows: int, seed: int, base: Base | None, report: Report) -> Shown:
-    """Reads `source`, with Ray. Without a `base`, characters are counted in place of tokens.
+    """Reads `source`. Without a `base`, characters are counted in place of tokens.
 
     The sample is the SAMPLE rows with the least keys, which are random by `seed` and a row's place:
     a reservoir that holds no rows (Efraimidis and Spirakis 2006, with equal weights). The first

@@ -2,7 +2,6 @@
 
 import re
 from collections.abc import Iterable, Mapping
-from contextlib import suppress
 from dataclasses import dataclass, field
 from difflib import get_close_matches
 from fnmatch import fnmatch
@@ -10,20 +9,15 @@ from itertools import islice
 from pathlib import Path, PurePosixPath
 from typing import Any
 
-from pydantic import ValidationError
-
 from haloforge.console.progress import Report
 from haloforge.data.catalogue import Entry, entries, entries_on_hub, find_entry
-from haloforge.data.catalogue.entry import Origin, Split
+from haloforge.data.mapping import mapped_entry
 from haloforge.data.sidecar import Sidecar, licence_on_hub, read_sidecar
 from haloforge.errors import InputError
-from haloforge.files.jsonl import first_fault, json_object
+from haloforge.files.jsonl import json_object
 from haloforge.files.specs import OWN
 from haloforge.files.streams import list_files, read_file
-from haloforge.schema import Problem
 from haloforge.store.storage import HUB, apart, commit_of, located, on_hub
-from haloforge.tasks.conversations import read_turns
-from haloforge.tasks.problems import is_answered
 from haloforge.tasks.suites.mbpp import TEST_IDS
 
 
@@ -193,7 +187,9 @@ def _own(dataset: str, fields: Mapping[str, str], allow_test_data: bool) -> Sour
     return Source(
         origin=location,
         label="",
-        entry=_mapped(location, _fitted(fields, files[0]), files[0]) if fields else None,
+        entry=mapped_entry(location, _fitted(fields, files[0]), _first_rows(files[0], 100))
+        if fields
+        else None,
         strict=True,
         files=files,
         test_files=tests,
@@ -203,39 +199,6 @@ def _own(dataset: str, fields: Mapping[str, str], allow_test_data: bool) -> Sour
         parents=parents,
         allow_test_data=allow_test_data,
     )
-
-
-def _mapped(location: str, fields: Mapping[str, str], file: str) -> Entry:
-    """An entry for files whose columns the user maps, with the adapter that has these fields. It is
-    for SFT first if one of the first rows of `file` has an answer."""
-    rows = _first_rows(file, 100)
-    others = {*Problem.model_fields, "input", "context", "history"} - {*fields.values()}
-    if fields.get("prompt") == "instruction":
-        others -= {"input"}  # which is read with it
-    if unread := [name for name, value in next(iter(rows), {}).items() if value and name in others]:
-        Report().say(f"{location}: not read, as no --map names them: {', '.join(unread)}")
-    if fields.keys() & {"answer", "score"}:
-        adapter = "instruction"
-    else:
-        adapter = "chat" if fields.keys() <= {"messages", "text"} else "problem"
-    uses = ["sft"] if adapter != "problem" else ["problems", "sft"]
-    if adapter == "problem" and "messages" in fields:
-        with suppress(InputError):  # which is raised again when the rows are read
-            if any(is_answered(read_turns(row.get(fields["messages"]), file)) for row in rows):
-                uses = ["sft", "problems"]
-    try:
-        return Entry(
-            name="own",
-            origin=Origin(path=location),
-            splits={"rows": Split(used_for="train")},
-            licence="",
-            languages=[],
-            uses=uses,
-            adapter=adapter,
-            fields=dict(fields),
-        )
-    except ValidationError as error:
-        raise InputError(f"--map: {first_fault(error)}") from None
 
 
 def _check_hub(*addresses: str) -> None:

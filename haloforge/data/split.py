@@ -15,7 +15,7 @@ from haloforge.console.progress import Report
 from haloforge.data.sidecar import lineage, write_sidecar
 from haloforge.data.written import Rewriting, made_of_rows, rewriting, write_rows
 from haloforge.errors import InputError
-from haloforge.files.streams import drain, read_rows, with_progress
+from haloforge.files.streams import tables_of, with_progress
 from haloforge.tasks.conversations import parse_row, text, turns_of
 from haloforge.tasks.keys import (
     Digests,
@@ -84,7 +84,7 @@ def split(
     made_of: Rewriting | None = None,
 ) -> list[Part]:
     """Writes the rows of `source`, unchanged and in their order, to a file with a sidecar for each
-    part in the folder `output`. Ray must be up; `made_of` is the result of an earlier `into_parts`.
+    part in the folder `output`. `made_of` is the result of an earlier `into_parts`.
 
     The part of a row depends on `seed` and the rows, not on their order; see `allot`. Raises
     InputError for a row without a prompt, and for a part that would be empty.
@@ -115,7 +115,7 @@ def split(
         problems = len(np.unique(keys["problem"][chosen]))
         parts.append(Part(name, path, int(chosen.sum()), problems, difficulties))
     with made_of.outputs.making() as made:
-        blocks = with_progress(drain(read_rows(files)), files, "writing parts", report)
+        blocks = with_progress(tables_of(files), files, "writing parts", report)
         write_rows(blocks, target, made, source)
         for part, path in zip(parts, made, strict=True):
             write_sidecar(

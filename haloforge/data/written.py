@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 from haloforge.data.sidecar import described
 from haloforge.errors import InputError
 from haloforge.files.jsonl import whole
-from haloforge.files.streams import drain, list_files, read_rows
+from haloforge.files.streams import list_files, tables_of
 from haloforge.store.outputs import Outputs
 
 LEFT_OUT = -1
@@ -44,14 +44,14 @@ def made_of_rows(
     **arguments: Any,
 ) -> Iterator[pa.Table]:
     """The results of `make` for place and text of each row of `files`, in their order, as tables of
-    `schema`, without those that are None. Ray must be up."""
+    `schema`, without those that are None (see `tables_of`)."""
 
     def table(rows: pa.Table) -> pa.Table:
         pairs = zip(rows["place"].to_pylist(), rows["row"].to_pylist(), strict=True)
         made = (make(*pair, **arguments) for pair in pairs)
         return pa.Table.from_pylist([row for row in made if row is not None], schema)
 
-    return drain(read_rows(files).map_batches(table, batch_size=None, batch_format="pyarrow"))
+    return tables_of(files, table)
 
 
 def gather(blocks: Iterable[pa.Table], names: Sequence[str]) -> dict[str, NDArray[Any]]:

@@ -7,15 +7,17 @@ import os
 import platform
 import re
 import shutil
-from collections.abc import Iterator
 from pathlib import Path
 
 from haloforge.doctor.finding import Finding, fault, ok, warning
 from haloforge.model.precision import has_bf16
+from haloforge.store.cgroups import ROOT as ROOT
+from haloforge.store.cgroups import cpu_limit as cpu_limit
+from haloforge.store.cgroups import kernel_file
+from haloforge.store.cgroups import memory_limit as memory_limit
 from haloforge.store.machine import cpu_name
 
 GB = 2**30
-ROOT = Path("/")
 # With SmolLM2-135M a pipeline on a few problems used 5 GB while it sampled, for Ray and an
 # engine, and 7.2 GB with a trainer beside them: the PSS of its processes, which includes file
 # pages that the kernel can reclaim.
@@ -26,7 +28,6 @@ RAY_FULL = 0.95
 """Share of a disk in use above which Ray stores no more objects there."""
 _SLOW_STORE_GB = 10e9 / GB  # the largest object store that Ray accepts on a disk
 _NCCL_GB = 1  # what NVIDIA recommends for it in a container; Docker's default is 0.06
-_UNLIMITED = 2**60  # cgroups of version 1 report this or more where there is no limit
 
 
 def check_system(system: str | None = None) -> Finding:
@@ -59,7 +60,7 @@ def check_cpu(root: Path = ROOT) -> Finding:
 
 def check_memory(root: Path = ROOT) -> Finding:
     """The memory of the machine or the container, and how much is free."""
-    table = dict(re.findall(r"^(\w+): +(\d+) kB", _read(root / "proc/meminfo"), re.M))
+    table = dict(re.findall(r"^(\w+): +(\d+) kB", kernel_file(root / "proc/meminfo"), re.M))
     total, free = (int(table[name]) * 1024 for name in ("MemTotal", "MemAvailable"))
     limit, used = memory_limit(root)
     found = f"{free / GB:.1f} of {total / GB:.1f} GB free"
@@ -124,56 +125,3 @@ def check_disk(name: str, path: Path, for_ray: bool = False) -> Finding:
         found += "; a run of smollm2-135m takes 1 to 2 GB, larger ones more"
         return warning(name, found, advice)
     return ok(name, found)
-
-
-def cpu_limit(root: Path = ROOT) -> float | None:
-    """Cores that the cgroups of this process allow; None without a limit."""
-    limits = []
-    for folder in _cgroups(root, "cpu"):
-        quota, period = [*_read(folder / "cpu.max").split(), "", ""][:2]  # version 2
-        if not quota:
-            quota = _read(folder / "cpu.cfs_quota_us").strip()
-            period = _read(folder / "cpu.cfs_period_us").strip()
-        if quota.isdigit() and period.isdigit() and int(period):
-            limits.append(int(quota) / int(period))
-    return min(limits, default=None)
-
-
-def memory_limit(root: Path = ROOT) -> tuple[int | None, int]:
-    """Bytes that the cgroups of this process allow, and how many of them are in use and cannot be
-    reclaimed; None without a limit."""
-    limits: list[tuple[int, int]] = []
-    names = ("memory.max", "memory.current"), ("memory.limit_in_bytes", "memory.usage_in_bytes")
-    for folder in _cgroups(root, "memory"):
-        for limit_name, usage_name in names:
-            limit = _read(folder / limit_name).strip()
-            if limit.isdigit() and int(limit) < _UNLIMITED:
-                statistics = _read(folder / "memory.stat")
-                cached = re.search(r"^(?:total_)?inactive_file (\d+)$", statistics, re.M)
-                usage = int(_read(folder / usage_name).strip() or 0)
-                limits.append((int(limit), max(0, usage - int(cached[1] if cached else 0))))
-    return min(limits, key=lambda pair: pair[0] - pair[1], default=(None, 0))
-
-
-def _cgroups(root: Path, controller: str) -> Iterator[Path]:
-    """The folders of this process's cgroup and of its parents, of both versions. In a container the
-    path may be the host's, and only the outermost folder exists."""
-    mount = root / "sys/fs/cgroup"
-    for line in _read(root / "proc/self/cgroup").splitlines():
-        _, controllers, path = [*line.split(":", 2), "", ""][:3]
-        if controllers and controller not in controllers.split(","):
-            continue
-        top = mount / controller if controllers else mount
-        folder = top / path.strip("/")
-        while folder != top:
-            yield folder
-            folder = folder.parent
-        yield top
-
-
-def _read(path: Path) -> str:
-    """Empty where the kernel has no such file."""
-    try:
-        return path.read_text(errors="replace")
-    except OSError:
-        return ""

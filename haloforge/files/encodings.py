@@ -6,8 +6,10 @@ The old code pages cannot be told apart by a file's bytes, so none is guessed.
 import codecs
 import io
 from collections.abc import Iterator
+from functools import partial
 
 from haloforge.errors import InputError
+from haloforge.files import limits
 
 # In this order: the mark of UTF-32 begins with that of UTF-16.
 _MARKS = {
@@ -27,11 +29,14 @@ def encoding_of(head: bytes) -> str:
 def text_lines(handle: io.BufferedReader, place: str, newline: str | None = "\n") -> Iterator[str]:
     """The lines in `handle`, with their ends; `newline` is that of `open`.
 
-    Raises InputError that names `place` and the line for bytes that are not text."""
+    Raises InputError that names `place` and the line for bytes that are not text, and for a line
+    that is too long."""
     number = 0
     try:
         text = io.TextIOWrapper(handle, encoding_of(handle.peek(4)), newline=newline)
-        for number, line in enumerate(text, 1):  # noqa: B007
+        for number, line in enumerate(iter(partial(text.readline, limits.MAX_ROW + 1), ""), 1):
+            if len(line) > limits.MAX_ROW:
+                raise limits.too_long(f"{place}, line {number}")
             yield line
     except UnicodeDecodeError as error:
         data, start = error.object, error.start  # of the chunk that was being decoded

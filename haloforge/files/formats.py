@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 import pyarrow as pa
 
 from haloforge.errors import InputError
+from haloforge.files import limits
 from haloforge.files.encodings import encoding_of, text_lines
 from haloforge.files.tables import Rows, arrow_rows, csv_rows, parquet_rows, sheet_rows
 
@@ -80,7 +81,7 @@ def _multiline_rows(location: str, source: io.TextIOWrapper) -> Rows:
             try:
                 _, end = decode(text, at)
             except RecursionError:
-                raise InputError(f"{location}, row {row + 1}: JSON nested too deeply") from None
+                raise InputError(f"{location}, row {row + 1}: JSON {limits.TOO_DEEP}") from None
             except json.JSONDecodeError as error:
                 near_end = len(text) - error.pos < _LONGEST_WORD
                 if at_end or not (near_end or error.msg.startswith("Unterminated")):
@@ -97,7 +98,9 @@ def _multiline_rows(location: str, source: io.TextIOWrapper) -> Rows:
         elif at_end or at < len(text):
             break
         lines_before += text.count("\n", 0, at)
-        more = source.read(max(_WINDOW, len(text)))
+        if (room := limits.MAX_ROW + 1 - (len(text) - at)) <= 0:
+            raise limits.too_long(f"{location}, row {row + 1}")
+        more = source.read(min(max(_WINDOW, len(text) - at), room))
         text, at, at_end = text[at:] + more, 0, not more
     rest = text[at:] + source.read(_WINDOW)
     closing = ("]}" if array[1] else "]") if array else ""

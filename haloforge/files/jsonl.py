@@ -17,6 +17,7 @@ from pydantic import ValidationError
 from haloforge.errors import InputError
 from haloforge.files.encodings import text_lines
 from haloforge.files.formats import JSON_LINES, format_of, is_lines
+from haloforge.files.limits import MAX_DEPTH, TOO_DEEP, is_too_deep
 from haloforge.store.atomic import replacing
 from haloforge.store.storage import reaching
 
@@ -114,9 +115,11 @@ def json_object(text: str, place: str) -> dict[str, Any]:
     except ValueError:  # an integer that is longer than Python parses
         raise InputError(f"{place}: not valid JSON (an integer of too many digits)") from None
     except RecursionError:
-        raise InputError(f"{place}: JSON that is nested too deeply") from None
+        raise InputError(f"{place}: JSON that is {TOO_DEEP}") from None
     if not isinstance(row, dict):
         raise InputError(f"{place}: expected a JSON object, found {text[:40]!r}")
+    if text.count("[") + text.count("{") > MAX_DEPTH and is_too_deep(row):
+        raise InputError(f"{place}: JSON that is {TOO_DEEP}")
     return row
 
 

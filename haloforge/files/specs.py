@@ -1,5 +1,6 @@
 """YAML files in which users describe data sets, topics and the like: errors name line and field."""
 
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -9,6 +10,7 @@ from pydantic import BaseModel, ValidationError
 from haloforge.errors import InputError
 from haloforge.files.encodings import text_lines
 from haloforge.files.jsonl import first_fault
+from haloforge.files.limits import MAX_DEPTH, MAX_YAML, TOO_DEEP
 
 OWN = (".yaml", ".yml")
 _Spec = TypeVar("_Spec", bound=BaseModel)
@@ -40,9 +42,55 @@ class _Loader(yaml.SafeLoader):
         return super().construct_mapping(node, deep)
 
 
+def check_yaml(text: str, place: str) -> None:
+    """Raises InputError if YAML `text` is beyond a limit, and YAMLError if it is invalid. Aliases
+    count as what they stand for: whatever reads the result copies them."""
+    if len(text) > MAX_YAML:
+        raise _too_large(place)
+    size, deepest = 0, 0
+    opened: list[tuple[str | None, int, int]] = []  # anchor, `size` and `deepest` at the start
+    anchors: dict[str | None, tuple[int, int]] = {}  # size and levels
+    for event in yaml.parse(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader)):
+        line = f"{place}, line {getattr(event.start_mark, 'line', 0) + 1}"
+        if isinstance(event, yaml.CollectionStartEvent):
+            opened.append((event.anchor, size, deepest))
+            size, deepest = size + 1, len(opened)
+        elif isinstance(event, yaml.CollectionEndEvent):
+            anchor, start, before = opened.pop()
+            anchors[anchor] = size - start, deepest - len(opened)
+            deepest = max(deepest, before)
+        elif isinstance(event, yaml.ScalarEvent):
+            anchors[event.anchor] = len(event.value) + 1, 0
+            size += len(event.value) + 1
+        elif isinstance(event, yaml.AliasEvent):
+            if any(anchor == event.anchor for anchor, _, _ in opened):
+                raise InputError(f"{line}: the alias *{event.anchor} contains itself")
+            more, levels = anchors.get(event.anchor, (0, 0))
+            size, deepest = size + more, max(deepest, len(opened) + levels)
+        if deepest > MAX_DEPTH:
+            raise InputError(f"{line}: YAML that is {TOO_DEEP}")
+        if size > MAX_YAML:
+            raise InputError(
+                f"{line}: its aliases expand too much; the limit is {MAX_YAML:,} characters"
+            )
+
+
+def _too_large(place: str) -> InputError:
+    return InputError(f"{place}: the YAML is too large; the limit is {MAX_YAML:,} characters")
+
+
+def yaml_text(path: Path) -> str:
+    """The text of a user's YAML file. Raises InputError if it is too large or cannot be read."""
+    if path.is_file() and path.stat().st_size > 4 * MAX_YAML:  # bytes of the longest characters
+        raise _too_large(str(path))
+    return read_text(path)
+
+
 def read_yaml(text: str, place: str) -> Any:
     """YAML `text`, parsed. Raises InputError that names `place`, line and cause."""
     try:
+        with suppress(yaml.YAMLError):  # the loader's message is the clearer one
+            check_yaml(text, place)
         return yaml.load(text, _Loader)
     except (yaml.YAMLError, RecursionError) as error:
         mark = getattr(error, "problem_mark", None)

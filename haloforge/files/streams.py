@@ -6,10 +6,12 @@ line. Rows keep the order of their files, and memory does not grow with them.
 
 import io
 import re
-from collections.abc import Iterable, Iterator, Sequence
+import sys
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import ExitStack
 from lzma import LZMAError
 from pathlib import Path
+from shlex import quote
 from typing import TYPE_CHECKING, Any
 
 import pyarrow as pa
@@ -20,6 +22,7 @@ from haloforge.console.progress import Report
 from haloforge.errors import InfraError, InputError, ResourceError
 from haloforge.files.formats import ENDINGS, JSON_LINES, Format, format_of
 from haloforge.files.jsonl import json_object
+from haloforge.files.limits import Decompressed
 from haloforge.files.rows import without_nulls
 from haloforge.files.tables import Rows
 from haloforge.store.storage import filesystem, located, reaching, within
@@ -41,6 +44,9 @@ _REMOTE_READERS = 4
 _RELEASE_S = 60.0
 _BATCH = 1000
 _NAMED = 3
+SMALL_BYTES = 32 * 10**6
+"""One process converts files of this size in less time than Ray takes to start."""
+_COMPRESSED_BY = 5
 
 
 def list_files(location: str) -> list[str]:
@@ -89,6 +95,39 @@ def read_rows(files: Sequence[str]) -> "Dataset":
         most = max(most, _REMOTE_READERS)
     readers = TaskPoolStrategy(size=min(len(files), most))
     return names.map_batches(_read_files, batch_size=1, num_cpus=READ_CPUS, compute=readers)
+
+
+def is_small(files: Sequence[str]) -> bool:
+    """Whether `files` are on this machine, and so small that Ray would only make them slower."""
+    if any("://" in file for file in files):
+        return False
+    size = 0
+    for file in files:
+        form = format_of(file) or JSON_LINES
+        is_packed = form.seeking or form.decompress is not None
+        size += Path(file).stat().st_size * (_COMPRESSED_BY if is_packed else 1)
+    return size <= SMALL_BYTES
+
+
+def has_ray() -> bool:
+    """Whether this process is connected to Ray."""
+    return "ray" in sys.modules and bool(sys.modules["ray"].is_initialized())
+
+
+def tables_of(
+    files: Sequence[str], convert: Callable[[pa.Table], pa.Table] | None = None, **options: Any
+) -> Iterator[pa.Table]:
+    """The rows of `files` as tables of ROWS, or what `convert` makes of those, in order.
+
+    If Ray is up, Ray Data does the work, with these `options` of `map_batches`. Otherwise this
+    process does."""
+    if has_ray():
+        rows, how = read_rows(files), {"batch_size": None, "batch_format": "pyarrow", **options}
+        yield from drain(rows.map_batches(convert, **how) if convert else rows)
+        return
+    for table in _read_files({"file": files}):
+        if table.num_rows and (made := convert(table) if convert else table).num_rows:
+            yield made
 
 
 def drain(rows: "Dataset") -> Iterator[pa.Table]:
@@ -163,10 +202,21 @@ def read_objects(path: Path) -> Iterator[tuple[str, dict[str, Any]]]:
     """Place and object of each row in a local file, by default JSON Lines, without nulls.
 
     Raises InputError as `read_file` does, for a row that is no object, and for an empty file."""
-    empty = True
-    for place, text in _rows(str(path), format_of(path.name) or JSON_LINES):
-        empty = False
+    for place, text in local_rows(path):
         yield place, without_nulls(json_object(text, place))
+
+
+def local_rows(path: Path) -> Rows:
+    """`read_file` of a local file, by default JSON Lines. An empty one is an InputError."""
+    if path.is_dir():
+        raise InputError(
+            f"{path}: expected a file, found a folder; `halo-forge data prepare --dataset "
+            f"{quote(str(path))} --output data/rows.jsonl` makes one of it"
+        )
+    empty = True
+    for row in _rows(str(path), format_of(path.name) or JSON_LINES):
+        empty = False
+        yield row
     if empty:
         raise InputError(
             f"{path}: the file is empty; expected rows, such as one JSON object a line"
@@ -183,7 +233,7 @@ def _rows(location: str, form: Format) -> Rows:
         else:
             handle = stack.enter_context(system.open_input_stream(path, compression=None))
         if form.decompress is not None:
-            handle = form.decompress(handle)
+            handle = Decompressed(handle, form.decompress, location)
         try:
             yield from form.rows(location, handle if form.seeking else io.BufferedReader(handle))
         except LZMAError as error:

@@ -4,6 +4,8 @@ import csv
 import io
 import json
 import re
+import zipfile
+import zlib
 from collections.abc import Iterable, Iterator
 from itertools import chain
 from typing import Any
@@ -13,6 +15,7 @@ import pyarrow.ipc as ipc
 import pyarrow.parquet as pq
 
 from haloforge.errors import InputError
+from haloforge.files import limits
 from haloforge.files.encodings import text_lines
 
 Rows = Iterator[tuple[str, str]]
@@ -30,7 +33,7 @@ _SLICE = 50
 
 def csv_rows(location: str, handle: io.BufferedReader) -> Rows:
     """The rows of a CSV. Its separator is the most frequent one of the header."""
-    csv.field_size_limit(2**31 - 1)
+    csv.field_size_limit(limits.MAX_ROW)
     # newline=None: Excel ends the lines inside a cell otherwise than the same text has elsewhere.
     lines = text_lines(handle, location, newline=None)
     header, before = "", 0
@@ -60,9 +63,9 @@ def sheet_rows(location: str, handle: Any) -> Rows:
     from python_calamine import CalamineError, load_workbook
 
     try:
-        book = load_workbook(io.BytesIO(handle.read()))
+        book = load_workbook(_checked_workbook(location, handle))
         sheets = [book.get_sheet_by_name(name) for name in book.sheet_names]
-    except CalamineError as error:
+    except (CalamineError, zipfile.BadZipFile, zlib.error, NotImplementedError) as error:
         raise InputError(f"{location}: cannot be read ({error})") from None
     sheets = [sheet for sheet in sheets if sheet.height]
     if len(sheets) > 1:
@@ -71,6 +74,26 @@ def sheet_rows(location: str, handle: Any) -> Rows:
     for sheet in sheets:
         cells = ([_as_text(cell) for cell in row] for row in sheet.iter_rows())
         yield from _named_rows(location, "row", enumerate(cells, 1))
+
+
+def _checked_workbook(location: str, handle: Any) -> io.BytesIO:
+    """The bytes of a workbook, which is unpacked as a whole. Raises InputError if it is too
+    large."""
+    data = io.BytesIO(handle.read(limits.MAX_ROW + 1))
+    size = data.getbuffer().nbytes
+    if size <= limits.MAX_ROW and zipfile.is_zipfile(data):
+        with zipfile.ZipFile(data) as archive:
+            size = sum(part.file_size for part in archive.infolist())
+            # A part that is larger than it declares fails its checksum.
+            if size <= limits.MAX_ROW and (broken := archive.testzip()):
+                raise InputError(f"{location}: cannot be read (its part {broken} is corrupt)")
+    if size > limits.MAX_ROW:
+        raise InputError(
+            f"{location}: the workbook is too large; the limit is {limits.MAX_ROW:,} bytes when it "
+            "is unpacked; save it as CSV"
+        )
+    data.seek(0)
+    return data
 
 
 def _as_text(cell: Any) -> str:
@@ -122,6 +145,9 @@ def _names(cells: list[str], place: str) -> list[str]:
 
 def parquet_rows(location: str, handle: Any) -> Rows:
     with pq.ParquetFile(handle) as file:
+        for number, group in enumerate(map(file.metadata.row_group, range(file.num_row_groups)), 1):
+            if group.total_byte_size > limits.MAX_ROW * max(1, group.num_rows):
+                raise limits.too_long(f"{location}, row group {number}")
         yield from _table_rows(location, file.iter_batches(_SLICE))
 
 
@@ -148,6 +174,8 @@ def _table_rows(location: str, batches: Iterable[pa.RecordBatch]) -> Rows:
             for row in batch.slice(start, _SLICE).to_pylist():
                 number += 1
                 text = json.dumps(row, ensure_ascii=False, default=_text)
+                if len(text) > limits.MAX_ROW:
+                    raise limits.too_long(f"{location}, row {number}")
                 yield f"{location}, row {number}", text
 
 

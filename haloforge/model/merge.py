@@ -14,6 +14,7 @@ from haloforge.model.accelerator import choose_accelerator
 from haloforge.model.layout import INDEX, WEIGHTS, tensor_files
 from haloforge.model.lora import Update
 from haloforge.model.tokenizer import load_tokenizer
+from haloforge.store.layout import TRAINED_ON
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -39,7 +40,11 @@ def merge(base: Path, adapter: Path, folder: Path, dtype: str) -> None:
     if not tokenizer.has_own_template:  # the merged model is a base like the one that it came from
         tokenizer.chat_template = None
     tokenizer.save_pretrained(folder)
-    for path in (*base.glob("generation_config.json"), *base.glob("*processor_config.json")):
+    for path in (
+        *base.glob("generation_config.json"),
+        *base.glob("*processor_config.json"),
+        *adapter.glob(TRAINED_ON),
+    ):
         shutil.copyfile(path, folder / path.name)
 
 

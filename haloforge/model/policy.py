@@ -11,6 +11,7 @@ from haloforge.model.adapter import INFO_FILE, find_info, read_info
 from haloforge.model.architecture import require_unquantised
 from haloforge.model.bases import Base, at_revision, files_digest, resolve_base
 from haloforge.model.merge import merge
+from haloforge.model.names import model_in
 from haloforge.model.probe import Probe, read_probe
 from haloforge.model.tokenizer import TemplateOptions
 from haloforge.schema import digest
@@ -105,10 +106,11 @@ class Policy:
 
 def resolve_policy(name: str, base_called: Callable[[str], Base] = resolve_base) -> Policy:
     """The policy called `name`: the folder or address of an adapter, or any base that `base_called`
-    resolves, fully trained models included.
+    resolves, fully trained models included. A run's folder stands for its model.
 
     Raises InputError where the adapter's base has changed since its training.
     """
+    name = model_in(name)
     folder = fetched(name) if "://" in name else Path(name).expanduser()
     if not (folder / "adapter_config.json").is_file():
         base = base_called(name)

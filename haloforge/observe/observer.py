@@ -36,6 +36,9 @@ _SHORT_S, _LONG_S = 0.3, 2.0
 """Time-outs for polling engines: while the run waits for it, and in the background."""
 _SAVE_S = 60.0
 
+_COMPARED = ("benchmark base", "benchmark sft", "benchmark raft")
+"""A pipeline's benchmarks, which trackers also get as the points 0, 1 and 2 of one chart."""
+
 
 class Observer:
     """Watches the runs of a session, one after the other. If disabled, all calls do nothing.
@@ -213,6 +216,9 @@ class Observer:
                     self._metrics.set("haloforge_held_out", value, measure=name, bound=bound)
         part = "held_out" if self._stage == "raft" else self._stage
         self._track(part, {f"{part}/{name}": each.mean for name, each in measures.items()})
+        if part in _COMPARED and self._trackers is not None:
+            values = {f"benchmark/{name}": each.mean for name, each in measures.items()}
+            self._trackers.cycle(f"{part} compared", values, _COMPARED.index(part))
 
     def ended(self, what: str) -> None:
         """A stage or a cycle has ended: its report is written."""

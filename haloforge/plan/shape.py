@@ -17,6 +17,7 @@ from haloforge.model.adapter import find_info
 from haloforge.model.architecture import causal_config, layer_configs, require_unquantised
 from haloforge.model.bases import check_name, default_base
 from haloforge.model.lora import is_plain
+from haloforge.model.names import model_in
 
 if TYPE_CHECKING:
     from haloforge.model.policy import Policy
@@ -54,7 +55,7 @@ def shape_of(settings: Settings) -> Shape:
     """The shape of the model that `settings` begin with, as they train it. Raises InputError where
     nothing on this machine describes it."""
     name = settings.raft.checkpoint or settings.model
-    name = name or default_base(settings.plan.gpus_per_node)[0]
+    name = model_in(name or default_base(settings.plan.gpus_per_node)[0])
     folder = Path(name).expanduser()
     adapter = folder if (folder / "adapter_config.json").is_file() else None
     if adapter is not None:

@@ -32,13 +32,14 @@ from haloforge.runtime.session import Session
 from haloforge.runtime.update import check_trainable, is_trained, update_policy
 from haloforge.schema import Problem, digest
 from haloforge.store.clock import StageTimer
-from haloforge.store.layout import EVAL, IDENTITY, SECONDS
+from haloforge.store.layout import DROPPED, EVAL, IDENTITY, SECONDS
 from haloforge.store.outputs import archive
 from haloforge.store.problems_table import write_problems
 from haloforge.store.remote import saved
 from haloforge.store.run import FIRST_DEFAULTS, Identity, identity_of, open_run
 from haloforge.store.shards import sampled_by
-from haloforge.tasks.problems import choose_problems, prompts_digest
+from haloforge.tasks.keys import question_of
+from haloforge.tasks.problems import begun_with, choose_problems, prompts_digest
 from haloforge.tasks.visible import visible_warning
 from haloforge.train.objectives import Objective, contents_of, find_objective
 from haloforge.train.plan import StepPlan
@@ -188,7 +189,8 @@ class _Run(Rollouts):
         problems = [_with_one_test(problem) for problem in self.problems]
         reference = task.remote(self.output.resolve(), cycle, problems, *options)
         selection: Selection = call([reference], f"raft cycle {cycle}: selection stopped")[0]
-        saved(selection.path)  # the other process does not upload to object storage
+        for path in (selection.path.with_name(DROPPED), selection.path):
+            saved(path)  # the other process does not upload to object storage
         return selection
 
     def warnings(self, selection: Selection, cycle: int) -> list[str]:
@@ -242,6 +244,7 @@ class _Run(Rollouts):
             f"{learned}.",
             objective=self.objective,
             sampler=sampler,
+            questions=map(question_of, self.problems),
             facts={
                 "sampled_by": sampler.digest,
                 "learning_rate": rate,
@@ -325,7 +328,9 @@ def _as_begun(settings: Settings, output: Path) -> Settings:
 def _open(session: Session, policy: Policy, output: Path, fresh: bool) -> _Run:
     settings = session.settings if fresh else _as_begun(session.settings, output)
     chosen = settings.raft
-    problems, excluded = choose_problems(chosen, settings.language)
+    problems, excluded = choose_problems(
+        chosen, settings.language, begun=None if fresh else begun_with(output)
+    )
     if visible := visible_warning(filter(settings.verify.tests, problems)):
         session.report.say(f"raft: warning: {visible}")
     sampling, training = raft_sampling(settings), raft_training(settings)

@@ -6,14 +6,13 @@ from pathlib import Path
 
 from haloforge.benchmark.measure import benchmark
 from haloforge.benchmark.results import alike
-from haloforge.config import Settings
 from haloforge.model.policy import Policy, resolve_policy
 from haloforge.raft.scores import Score as Score
 from haloforge.raft.scores import fallen, last_gain
 from haloforge.runtime.session import Session
 from haloforge.store.layout import EVAL, START_EVAL
 from haloforge.store.run import write_atomic
-from haloforge.tasks.suites import INSTRUCT, suite_of
+from haloforge.tasks.measured import eval_settings as eval_settings
 
 BEST = "best"
 BEST_RECORD = "best.json"
@@ -39,7 +38,14 @@ class HeldOut:
         settings = eval_settings(self._session.settings)
         folder = self._run / f"cycle_{cycle}" / EVAL if cycle else self._run / START_EVAL
         # Not on the model card: the best of several cycles has a score that is too high.
-        result = benchmark(self._session, policy, folder, settings=settings, on_card=False)
+        result = benchmark(
+            self._session,
+            policy,
+            folder,
+            settings=settings,
+            on_card=False,
+            like=self._run / START_EVAL,
+        )
         results = alike({score.cycle: score.result for score in self.scores} | {cycle: result})
         self.scores = [Score(*each) for each in results.items()]
         last, best = self.scores[-1], self.best
@@ -99,22 +105,3 @@ def best_policy(run: Path, start: Policy) -> Policy:
     """The best policy of the RAFT run in `run`, which started from `start`."""
     model = json.loads((run / BEST_RECORD).read_text())["model"]
     return resolve_policy(str(run / model)) if model else start
-
-
-def eval_settings(settings: Settings) -> Settings:
-    """The settings of a benchmark on `raft.eval_prompts`."""
-    chosen = settings.raft
-    of_benchmark = {
-        **settings.benchmark.model_dump(
-            exclude={"k", "limit", "difficulty", "exclude", "attempts"}
-        ),
-        "prompts": chosen.eval_prompts,
-        "samples": chosen.eval_samples,
-        "raw": False,
-        "protocol": "own",
-    }
-    suite = suite_of(str(chosen.eval_prompts))
-    if suite and settings.benchmark.prompt_style == "auto" and INSTRUCT in suite.styles:
-        of_benchmark["prompt_style"] = INSTRUCT  # also for the start, which may be a base
-    benchmark = type(settings.benchmark).model_validate(of_benchmark)
-    return settings.model_copy(update={"benchmark": benchmark})

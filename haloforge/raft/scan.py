@@ -13,6 +13,7 @@ from haloforge.benchmark.scoring import Answer, AnswerReader
 from haloforge.errors import InfraError
 from haloforge.raft.health import Array, Health, HealthMeter
 from haloforge.schema import UNSCORED, Outcome, Problem, digest
+from haloforge.store.dropped import Dropped
 from haloforge.store.reader import read_table
 from haloforge.verify.settings import VerifySettings
 
@@ -38,11 +39,13 @@ class Candidates:
 
     `problem` and `outcome` are indices, the latter into OUTCOMES; `draw` breaks ties, `form` is a
     digest of the answer; `shard` and `row` say where its text is; `attempt` is 1 for a first answer
-    and more for repairs. Answers that were `cut_off` only count against the others.
+    and more for repairs. Answers that were `cut_off` only count against the others. `dropped` has
+    the samples that a rule keeps out although their reward would do.
     """
 
     def __init__(self) -> None:
         self._columns = {name: array(code) for name, code in _COLUMNS.items()}
+        self.dropped = Dropped()
 
     def add(self, **values: Any) -> None:
         """Adds a sample, with a value for each column."""
@@ -140,10 +143,12 @@ class Scan:
         # An objective that learns from wrong answers needs those that fail their tests.
         if answer.trivial and (self._best_only or not self.has_tests[place]):
             self.dropped["trivial"] += 1
+            self.candidates.dropped.add("trivial", [place], [sample["index"]])
             return
         cut_off = sample["finish_reason"] == "length"
         if cut_off and self._best_only:
             self.dropped["cut_off"] += 1
+            self.candidates.dropped.add("cut_off", [place], [sample["index"]])
             return
         self.candidates.add(
             problem=place,

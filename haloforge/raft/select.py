@@ -116,7 +116,8 @@ def select(
     seed: int,
     objective: Objective = RAFT,
 ) -> Selection:
-    """Selects the training data from the samples in `run/cycle_N`; writes `trained.parquet` there.
+    """Selects the training data from the samples in `run/cycle_N`; writes `trained.parquet` and
+    `dropped.parquet` there.
 
     Drops, in this order (docs/raft.md explains each rule): infrastructure errors and problems with
     faulty tests, rewards below `reward_threshold`, trivial programs, answers cut off at the length
@@ -154,6 +155,7 @@ def select(
     parts = chain(_parts(shards, names, own, rules.prompts), earlier.parts())
     # A problem that only a later round solves would rest as too hard, just when it can teach.
     late = (scan.measured[1] == 0) & (scan.solved > 0)
+    scan.candidates.dropped.write(folder, [problem.problem_id for problem in problems])
     path = folder / training_set.TRAINED
     training_set.write_training_set(path, parts, len(kept) + earlier.counts.kept)
     first_outcomes = np.array(OUTCOMES)[own["outcome"][is_first]]
@@ -215,6 +217,7 @@ def _choose(
     def drop(rule: str, mask: Array) -> None:
         nonlocal kept
         scan.dropped[rule] += int((mask & is_first[kept]).sum())
+        scan.candidates.dropped.add(rule, problem[kept[mask]], candidates["index"][kept[mask]])
         kept = kept[~mask]
 
     if best_only:

@@ -6,9 +6,9 @@ from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
 from haloforge.api import JudgeSettings, problem_of, score
-from haloforge.data.adapters.cases import COLUMNS, judge_fields
 from haloforge.errors import InputError
 from haloforge.schema import UNSCORED, Outcome, Problem, Verdict
+from haloforge.tasks.forms.cases import COLUMNS, judge_fields
 from haloforge.tasks.samples import JUDGED
 from haloforge.verify.extract import Wanted, answer_of, extract
 from haloforge.verify.statements import names_of

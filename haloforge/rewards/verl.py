@@ -10,10 +10,10 @@ from collections.abc import Callable
 from typing import Any
 
 from haloforge.api import JudgeSettings
-from haloforge.data.adapters.verl import PRELUDE
 from haloforge.rewards import reward_of
 from haloforge.rewards.rows import Judged, judge, problem_in
 from haloforge.schema import Outcome
+from haloforge.tasks.forms.verl import PRELUDE
 
 
 class Score(dict[str, float]):

@@ -17,7 +17,7 @@ from haloforge.console.quiet import cluster_errors_to_stderr, loggers_to_files, 
 from haloforge.errors import InputError, ResourceError, first_line
 from haloforge.model.precision import torch_build
 from haloforge.runtime.driver import LOADED
-from haloforge.runtime.private_ray import private_ray
+from haloforge.runtime.private_ray import NICENESS, private_ray
 
 _CONNECT_S = 10.0
 _logs: list[Path] = []
@@ -42,6 +42,8 @@ def connect(settings: Settings, report: Report, closing: ExitStack) -> bool:
         _check_reachable(address)
     try:
         if address is not None:
+            if NICENESS not in os.environ:
+                options["runtime_env"] = {"env_vars": {NICENESS: "0"}}
             context = ray.init(address, **options)
         else:
             options["num_cpus"] = settings.ray.num_cpus

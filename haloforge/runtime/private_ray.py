@@ -28,6 +28,8 @@ from haloforge.runtime.reaper import clear, start_reaper
 from haloforge.store.cache import cache_folder
 from haloforge.store.lock import locked
 
+NICENESS = ray_constants.RAY_WORKER_NICENESS
+"""At Ray's default of 15, a worker beside a busy process gets a thirtieth of a core."""
 _PREFIX = "halo-ray-"
 _LOGS_KEPT_S = 7 * 24 * 3600.0
 
@@ -103,6 +105,7 @@ def _environment(token: Path) -> Iterator[None]:
         "RAY_AUTH_TOKEN_PATH": str(token),
         "VLLM_RPC_BASE_PATH": str(token.parent),  # for its sockets, which it leaves behind
         ray_constants.ENABLE_RAY_CLUSTERS_ENV_VAR: "0",
+        NICENESS: os.environ.get(NICENESS, "0"),
         "GLOO_SOCKET_IFNAME": "lo",
         "NCCL_SOCKET_IFNAME": "lo",
     }

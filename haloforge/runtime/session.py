@@ -186,6 +186,8 @@ class Session:
             self.settings = self.settings.model_copy(update={"model": name})  # for config.yaml
             self.report.say(why)
         policy = policy_of_run(name, self.resumes)
+        if policy.name != name:
+            self.report.say(f"model: {name} is a run, so its model {policy.name} is used")
         if policy.folder is not None:
             correct_card(policy.folder)
         return policy.with_template_options(self.settings.chat_template_kwargs)

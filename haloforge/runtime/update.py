@@ -2,7 +2,7 @@
 
 import json
 import shutil
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -14,6 +14,7 @@ from haloforge.model.adapter import AdapterInfo, finish_training, installed_vers
 from haloforge.model.card import model_card
 from haloforge.model.places import places_of
 from haloforge.model.policy import Policy, resolve_policy
+from haloforge.model.trained_on import record_questions
 from haloforge.observe.activity import TRAINER
 from haloforge.placement import Placement
 from haloforge.plan.memory import tuned_for_gpu
@@ -47,6 +48,7 @@ def update_policy(
     validation: Sequence[Sequence[Message]] = (),
     objective: Objective = RAFT,
     sampler: Policy | None = None,
+    questions: Iterable[int] = (),
 ) -> Policy:
     """Trains `policy` (its adapter, or a new one) on `rows`; returns the new policy.
 
@@ -54,7 +56,8 @@ def update_policy(
     has ended; training that was stopped resumes. `rows` are conversations, or as `train` takes
     them; `validation` are held-out conversations. `lineage` is a digest of the run and the cycle;
     `data` and `facts` describe the training data in the model card. `sampler` drew the rows, where
-    those are samples. Raises what `train` raises.
+    those are samples. `questions` are the rows' digests by `question_digest`. Raises what `train`
+    raises.
     """
     session.rest_engines()
     place = session.room_for_trainers()
@@ -137,6 +140,7 @@ def update_policy(
     )
     shutil.copy(work / METRICS, result.path)
     shutil.copytree(work / TENSORBOARD, result.path / TENSORBOARD)
+    record_questions(result.path, questions, policy.folder or policy.base.path)
     card = model_card(info, data, policy.base.license, not settings.use_lora)
     finish_training(result.path, target, policy.base, info, card)
     # Not before the policy is on the disk, as it could be made again from these.

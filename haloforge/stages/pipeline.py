@@ -35,7 +35,7 @@ def pipeline(settings: Settings, fresh: bool = False) -> dict[str, Result]:
     shows them. If `sft.data` is None, RAFT starts from the base. Raises InputError if problems to
     train on are also measured on, or if another process uses `output`, and what the stages raise.
     """
-    check_pipeline(settings)
+    check_pipeline(settings, fresh)
     output = run_folder(settings.output)
     claim(output, (SECONDS,), fresh)
     if not (output / SECONDS).exists():  # at once: it marks the folder as a pipeline's
@@ -59,7 +59,9 @@ def pipeline(settings: Settings, fresh: bool = False) -> dict[str, Result]:
 
         def measured(name: str, policy: Policy) -> Result:
             folder = output / "benchmark" / name
-            return clock.time(f"benchmark {name}", lambda: benchmark(session, policy, folder))
+            return clock.time(
+                f"benchmark {name}", lambda: benchmark(session, policy, folder, like=first)
+            )
 
         results = {"base": measured("base", base)}
         tuned = base

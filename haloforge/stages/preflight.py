@@ -1,20 +1,21 @@
 """Checks inputs before Ray starts, so that mistakes are reported within a second."""
 
 from collections.abc import Iterable, Sequence
+from pathlib import Path
 
 from haloforge.config import Settings
 from haloforge.console.names import plural
 from haloforge.errors import InputError
-from haloforge.model.bases import check_name
+from haloforge.model.names import check_model
 from haloforge.observe.trackers import check_trackers
 from haloforge.raft.difficulty import read_history
-from haloforge.raft.held_out import eval_settings
 from haloforge.runtime.toolchains import check_problems
 from haloforge.schema import Problem
-from haloforge.serve.catalogue import Catalogue
-from haloforge.tasks.keys import prompt_digest
-from haloforge.tasks.measured import problems_to_measure, read_source, with_protocol
-from haloforge.tasks.problems import choose_problems
+from haloforge.store.layout import IDENTITY
+from haloforge.tasks.keys import question_digest, question_of
+from haloforge.tasks.measured import eval_settings, problems_to_measure, read_source, with_protocol
+from haloforge.tasks.notes import say_once
+from haloforge.tasks.problems import begun_with, choose_problems
 from haloforge.tasks.sft import read_sft
 from haloforge.tasks.suites import PREFIX, suite_named
 
@@ -23,7 +24,7 @@ def check_sft(settings: Settings) -> None:
     """Raises InputError for a model or data that `sft train` cannot use."""
     check_trackers(settings.observe)
     if settings.model is not None:
-        check_name(settings.model)
+        check_model(settings.model)
     read_sft(settings.sft.data, settings.language, difficulty=settings.sft.difficulty)
     if isinstance(settings.sft.validation, str):
         read_sft(settings.sft.validation, settings.language)
@@ -34,8 +35,9 @@ def check_raft(settings: Settings) -> int:
     check_trackers(settings.observe)
     for name in (settings.raft.checkpoint, settings.model):
         if name is not None:
-            check_name(name)
-    problems = choose_problems(settings.raft, settings.language).problems
+            check_model(name)
+    begun = begun_with(Path(settings.raft.output))
+    problems = choose_problems(settings.raft, settings.language, begun=begun).problems
     for problem in problems:
         if problem.prefix is not None:
             raise InputError(
@@ -57,7 +59,7 @@ def check_benchmark(settings: Settings, models: Sequence[str] = ()) -> None:
     check_trackers(settings.observe)
     for name in (*models, settings.model):
         if name is not None:
-            check_name(name)
+            check_model(name)
     chosen = with_protocol(settings).benchmark
     for k in chosen.k:
         if not 1 <= k <= chosen.samples:
@@ -86,10 +88,12 @@ def check_serve(settings: Settings) -> None:
     """Raises InputError if no model or an impossible one is named."""
     if not settings.serve.models:
         raise InputError("no model is named: give --model, or serve.models")
+    from haloforge.serve.catalogue import Catalogue
+
     Catalogue(settings.serve.models)
 
 
-def check_pipeline(settings: Settings) -> None:
+def check_pipeline(settings: Settings, fresh: bool = False) -> None:
     """Checks all stages, and that no problem or variant of one is both trained and measured on."""
     check_sft(settings)
     check_raft(settings)
@@ -97,11 +101,22 @@ def check_pipeline(settings: Settings) -> None:
     trained: Sequence[Problem] = choose_problems(settings.raft, settings.language).problems
     if settings.sft.data == settings.raft.prompts:  # SFT learns the answers to all of them
         trained = read_source(settings.raft.prompts, settings)
-    _check_apart(
-        trained,
-        problems_to_measure(settings).problems,
-        "benchmark.prompts",
-    )
+    held_out = {"benchmark.prompts": problems_to_measure(settings).problems}
+    _check_apart(trained, held_out["benchmark.prompts"], "benchmark.prompts")
+    if (source := settings.raft.eval_prompts) is not None:
+        held_out["raft.eval_prompts"] = read_source(source, eval_settings(settings))
+    sft = settings.sft
+    rows = read_sft(sft.data, settings.language, settings.system, sft.difficulty, sft.limit)
+    answered = {question_digest(row[:-1]) for row in rows}
+    for setting, problems in held_out.items():
+        if both := [problem for problem in problems if question_of(problem) in answered]:
+            leak = (
+                f"problem '{both[0].problem_id}' is in sft.data and in {setting} ({len(both)} such "
+                "in all): a model must not be measured on what it trained on"
+            )
+            if fresh or not (Path(settings.output) / "sft" / IDENTITY).is_file():
+                raise InputError(leak)
+            say_once(f"warning: {leak}")  # a run that an earlier version began can be finished
 
 
 def _check_apart(trained: Iterable[Problem], measured: Iterable[Problem], setting: str) -> None:
@@ -117,4 +132,4 @@ def _check_apart(trained: Iterable[Problem], measured: Iterable[Problem], settin
 
 
 def _names(problem: Problem) -> set[str]:
-    return {problem.group or problem.problem_id, str(prompt_digest(problem))}
+    return {problem.group or problem.problem_id, f"{question_of(problem)}"}

@@ -5,6 +5,7 @@ import os
 import shutil
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 from itertools import islice
@@ -27,7 +28,7 @@ from haloforge.store.lock import LOCK, release
 from haloforge.store.outputs import Outputs, is_free
 from haloforge.store.run import Identity, differences, open_run
 from haloforge.tasks.measured import read_source
-from haloforge.tasks.problems import prompts_digest
+from haloforge.tasks.problems import as_released, begun_with, prompts_digest
 from haloforge.tasks.samples import Scan, read_samples, scan
 from haloforge.verify.problems import SharedProblems
 
@@ -64,7 +65,7 @@ def plan(
         raise InputError(f"{output}: verdicts are written as Parquet; name a .parquet file")
     known = None
     if problems is not None:
-        known = {p.problem_id: p for p in read_source(problems, settings)}
+        known = {p.problem_id: p for p in _problems(problems, settings, None if fresh else output)}
     scanned = scan(source, known)
     known_problems = [*(known or {}).values()]
     to_check = [*known_problems, *scanned.kinds.values()]
@@ -111,6 +112,19 @@ def _restore(rescoring: Rescoring) -> None:
         for index, verdict in enumerate(_verdicts(rescoring.output)):
             if verdict["sample_id"] not in committed:
                 writer.add(_without_text({**verdict, "index": index}), verdict)
+
+
+def _problems(source: str, settings: Settings, output: Path | None) -> list[Problem]:
+    """The problems in `source`, as they were read when `output` was begun."""
+    begun = None
+    if output is not None:
+        begun = begun_with(output.with_name(f"{output.name}.work"))
+        with suppress(OSError, KeyError, ValueError, TypeError, pa.ArrowException):
+            begun = json.loads(pq.read_schema(output).metadata[IDENTITY])["problems"]
+    with suppress(InputError):
+        if begun and prompts_digest(earlier := as_released(source, settings.language)) == begun:
+            return earlier
+    return read_source(source, settings)
 
 
 def judge_all(

@@ -4,6 +4,7 @@ import json
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -16,6 +17,7 @@ from haloforge.schema import Message, digest, digest_of
 from haloforge.store.layout import FINAL, IDENTITY
 from haloforge.store.run import identity_of, open_run
 from haloforge.tasks.chat import ensure_template
+from haloforge.tasks.keys import question_digest
 from haloforge.tasks.sft import common_system, hold_out, read_sft
 from haloforge.train.settings import NOT_LEARNED, TrainSettings
 
@@ -63,28 +65,31 @@ def sft(session: Session, policy: Policy, output: Path, fresh: bool = False) -> 
             system=common_system(rows),
             data=f"Supervised fine-tuning on `{Path(str(settings.sft.data)).name}`.",
             validation=held_out,
+            questions=(question_digest(row[:-1]) for row in rows),
         )
 
 
 def inputs_of(settings: Settings, output: Path) -> Inputs:
-    """The inputs of the run in `output`: as the first release read them, if that began it."""
+    """The inputs of the run in `output`: as an earlier release read them, if that began it."""
     inputs = read_inputs(settings)
-    with suppress(OSError, ValueError, TypeError, KeyError):
-        begun = json.loads((output / IDENTITY).read_text())["data"]
-        if begun != digest_of(inputs[0]):
-            first = read_inputs(settings, beside=False)
-            return first if begun == digest_of(first[0]) else inputs
+    with suppress(OSError, ValueError, TypeError, KeyError, InputError):
+        stored = json.loads((output / IDENTITY).read_text())
+        begun = stored["data"], stored.get("validation", digest_of([]))
+        earlier = (read_inputs(settings, beside, keep_empty=True) for beside in (True, False))
+        for each in chain([inputs], earlier):
+            if begun == (digest_of(each[0]), digest_of(each[1])):
+                return each
     return inputs
 
 
-def read_inputs(settings: Settings, beside: bool = True) -> Inputs:
+def read_inputs(settings: Settings, beside: bool = True, keep_empty: bool = False) -> Inputs:
     """The conversations to train on, those held out, and the training settings (see `read_sft` for
-    `beside`)."""
+    `beside` and `keep_empty`)."""
     chosen, defaults = settings.sft, (settings.language, settings.system)
-    rows = read_sft(chosen.data, *defaults, chosen.difficulty, chosen.limit, beside)
+    rows = read_sft(chosen.data, *defaults, chosen.difficulty, chosen.limit, beside, keep_empty)
     held_out: Sequence[list[Message]] = []
     if isinstance(chosen.validation, str):
-        held_out = read_sft(chosen.validation, *defaults, beside=beside)
+        held_out = read_sft(chosen.validation, *defaults, beside=beside, keep_empty=keep_empty)
     elif chosen.validation is not None:
         rows, held_out = hold_out(rows, chosen.validation, settings.seed)
     training = settings.train.of_stage(chosen.epochs, chosen.learning_rate)

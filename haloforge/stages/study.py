@@ -15,14 +15,15 @@ from haloforge.config import Settings
 from haloforge.errors import HaloforgeError, InputError
 from haloforge.files.jsonl import write_lines
 from haloforge.runtime.default_model import FORMER_GPU_DEFAULT, began_with_former_default
-from haloforge.schema import digest
+from haloforge.schema import Problem, digest
 from haloforge.stages.pipeline import SUMMARY, pipeline
 from haloforge.store.outputs import Outputs, archive, is_free, never
 from haloforge.store.remote import run_folder
 from haloforge.store.run import identity_of
 from haloforge.tasks.measured import problems_to_measure
-from haloforge.tasks.problems import choose_problems, prompts_digest
+from haloforge.tasks.problems import Choice, as_released, choose_problems, prompts_digest
 from haloforge.tasks.sft import read_sft
+from haloforge.tasks.suites import suite_of
 
 _Values = dict[str, dict[str, dict[str, float]]]  # stage, measure, problem
 
@@ -148,8 +149,9 @@ def _record(settings: Settings, results: Mapping[str, Result]) -> dict[str, Any]
     }
 
 
-def _settings_digest(settings: Settings) -> str:
-    """A digest of the settings and data that decide the result, except the seed."""
+def _settings_digest(settings: Settings, released: bool = False) -> str:
+    """A digest of the settings and data that decide the result, except the seed. If `released`,
+    files are read as both releases did."""
     # Neither the number of engines nor what each chooses to generate at once changes an answer.
     chosen = {"engines"} | ({"max_num_seqs"} if settings.rollout.max_num_seqs is None else set())
     again = {"gradient_checkpointing"} if settings.train.gradient_checkpointing is None else set()
@@ -165,12 +167,23 @@ def _settings_digest(settings: Settings) -> str:
             settings.benchmark, {"exclude", "data_dir", "from_date", "to_date"}
         ),
     }
-    problems = [
-        choose_problems(settings.raft, settings.language).problems,
-        problems_to_measure(settings).problems,
-    ]
+
+    def chosen_by(choice: Choice) -> list[Problem]:
+        earlier = as_released(choice.prompts, settings.language) if released else None
+        return choose_problems(choice, settings.language, earlier).problems
+
+    is_suite = suite_of(settings.benchmark.prompts) is not None
+    measured = problems_to_measure(settings).problems if is_suite else chosen_by(settings.benchmark)
+    problems = [chosen_by(settings.raft), measured]
     tuned = settings.sft
-    rows = read_sft(tuned.data, settings.language, settings.system, tuned.difficulty, tuned.limit)
+    rows = read_sft(
+        tuned.data,
+        settings.language,
+        settings.system,
+        tuned.difficulty,
+        tuned.limit,
+        keep_empty=released,
+    )
     return digest(json.dumps(identity, sort_keys=True), *map(prompts_digest, problems), *rows)
 
 
@@ -180,12 +193,19 @@ def _read(path: Path, settings: Settings) -> dict[str, Any]:
         made_with = record["settings_digest"]
     except (ValueError, KeyError, TypeError):
         raise InputError(f"{path}: not a result of `halo-forge study`") from None
-    if made_with != _settings_digest(settings):
+    if made_with != _settings_digest(settings) and not _is_of_release(made_with, settings):
         raise InputError(
             f"{path} was made with other settings or problems; move it away to measure again, or "
             "name another --results"
         )
     return record
+
+
+def _is_of_release(made_with: str, settings: Settings) -> bool:
+    try:
+        return made_with == _settings_digest(settings, released=True)
+    except InputError:  # the releases could not read these files
+        return False
 
 
 def _as_text(record: Mapping[str, Any]) -> str:

@@ -1,4 +1,5 @@
-"""The prompts of a run, `problems.parquet`, beside its samples, which hold no prompts."""
+"""The prompts of a run in `problems.parquet`, and its tests in `tests.parquet`, to show them with
+its samples, which hold neither."""
 
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -7,11 +8,18 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 
 from haloforge.console.sanitize import decoded
-from haloforge.schema import Problem
+from haloforge.schema import Problem, Test
 from haloforge.store.reader import as_rows, read_batches
 from haloforge.store.run import appearing
 
 PROBLEMS = "problems.parquet"
+TESTS = "tests.parquet"
+STORED_TESTS, STORED_CHARACTERS = 100, 2000
+"""Tests of a problem, and characters of each text: all tests of some data sets take gigabytes."""
+_TESTS_SCHEMA = pa.schema(
+    {"problem_id": pa.string(), "number": pa.int32(), "stdin": pa.string(), "stdout": pa.string()}
+)
+_PROBLEMS_A_GROUP = 256
 _COLUMNS = (
     *("problem_id", "prompt", "language", "difficulty", "judge", "source", "form"),
     *("extraction", "entry_point"),
@@ -23,12 +31,46 @@ PROBLEMS_SCHEMA = pa.schema([(name, pa.string()) for name in _COLUMNS])
 def write_problems(folder: Path, problems: Sequence[Problem]) -> None:
     """Writes the prompts to `problems.parquet` in the run folder `folder`, unless they are there:
     by the run's identity they would be the same."""
+    if any(problem.tests for problem in problems) and not (folder / TESTS).exists():
+        _write_tests(folder / TESTS, problems)
     path = folder / PROBLEMS
     if path.exists():
         return
     table = pa.Table.from_pylist(list(map(problem_row, problems)), schema=PROBLEMS_SCHEMA)
     with appearing(path) as file:
         pq.write_table(table, file, compression="zstd")
+
+
+def _write_tests(path: Path, problems: Sequence[Problem]) -> None:
+    ordered = sorted(problems, key=lambda problem: problem.problem_id)  # so a reader skips groups
+    with appearing(path) as file, pq.ParquetWriter(file, _TESTS_SCHEMA, compression="zstd") as out:
+        for start in range(0, len(ordered), _PROBLEMS_A_GROUP):
+            rows = [
+                {"problem_id": problem.problem_id, "number": number, **shortened(test).model_dump()}
+                for problem in ordered[start : start + _PROBLEMS_A_GROUP]
+                for number, test in enumerate(problem.tests[:STORED_TESTS], 1)
+            ]
+            out.write_table(pa.Table.from_pylist(rows, _TESTS_SCHEMA))
+
+
+def shortened(test: Test) -> Test:
+    """`test` with at most STORED_CHARACTERS of each text, and a note on the rest."""
+
+    def short(text: str) -> str:
+        more = len(text) - STORED_CHARACTERS
+        return f"{text[:STORED_CHARACTERS]}... ({more:,} more characters)" if more > 0 else text
+
+    return Test(stdin=short(test.stdin), stdout=short(test.stdout))
+
+
+def stored_test(path: Path, problem_id: str, number: int) -> Test | None:
+    """A problem's test, counted from 1; None if the file lacks it or cannot be read."""
+    wanted = [("problem_id", "=", problem_id), ("number", "=", number)]
+    try:
+        rows = pq.read_table(path, columns=["stdin", "stdout"], filters=wanted).to_pylist()
+        return Test(**rows[0]) if rows else None
+    except (OSError, ValueError, pa.ArrowException):
+        return None
 
 
 def problem_row(problem: Problem) -> dict[str, str | None]:

@@ -14,6 +14,8 @@ from haloforge.errors import InputError
 from haloforge.files.jsonl import json_object
 from haloforge.schema import Message, Problem, asked_turns
 from haloforge.tasks.chat import ROLES, parse_chatml, thoughts_in
+from haloforge.tasks.columns import OWN_ID, refuse_misspelt
+from haloforge.tasks.columns import REWARDS as REWARDS
 
 
 def _names(text: str) -> frozenset[str]:
@@ -45,8 +47,6 @@ _ELEMENT = re.compile(
 _CONVERSATIONS = ("messages", "conversations", "conversation")
 _QUESTIONS = ("instruction", "question", "query", "problem", "prompt", "input")
 _ANSWERS = ("answer", "output", "response", "completion", "solution")
-REWARDS = ("reward_model", "reward_spec")
-"""Columns of verl's rows, which have an adapter of their own."""
 BESIDE = _names(
     "input history system score problem_id group language source license difficulty tags"
 )
@@ -72,8 +72,8 @@ def own_form(row: dict[str, Any], place: str) -> dict[str, Any]:
     """`row` with its conversation in `messages`, or with a question in `prompt` and its `answer`.
 
     Rows with ChatML in `text`, or without a conversation, are returned unchanged. Raises InputError
-    that names `place` and the field for invalid turns, and for an unknown column that may be part
-    of the question or answer.
+    that names `place` and the field for invalid turns, and for a misspelt column or a second
+    question or answer; other unknown columns are dropped.
     """
     if row.get("system_prompt") and not row.get("system"):
         others = {name: row[name] for name in row if name not in SYSTEM}
@@ -94,6 +94,18 @@ def own_form(row: dict[str, Any], place: str) -> dict[str, Any]:
     if isinstance(prompt, list) and not own and not row.keys() & {*_ANSWERS, *REWARDS}:
         return _in_messages(row, read_turns(prompt, place, "prompt"), place, "prompt")
     return _in_prompt(row, place)
+
+
+def unread_columns(row: Mapping[str, Any]) -> set[str]:
+    """The columns of an answered row that nothing reads."""
+    known = (*_CONVERSATIONS, *_QUESTIONS, *_ANSWERS, *SYSTEM, *BESIDE, "context", "text", OWN_ID)
+    return row.keys() - known - Problem.model_fields.keys()
+
+
+def as_pair(row: dict[str, Any], place: str) -> dict[str, Any]:
+    """`own_form` of a row without the columns that only its problem needs, such as tests."""
+    plain = {n: value for n, value in row.items() if n not in _OF_PROBLEMS and "test" not in n}
+    return own_form(plain, place)
 
 
 def is_pair(row: dict[str, Any]) -> bool:
@@ -122,6 +134,7 @@ def _in_prompt(row: dict[str, Any], place: str) -> dict[str, Any]:
     if question not in ("instruction", "input") and {"input", "output"} <= filled.keys():
         return row  # they may be a test
     names = {question: "prompt", answer: "answer", "context": "input"}
+    names |= {} if "problem_id" in filled else {OWN_ID: "problem_id"}
     others = (str(filled[name]) for name in (answer, "input", "context") if name in filled)
     told = str(row[question] or ""), *others
     fields: dict[str, Any] = {}
@@ -129,6 +142,13 @@ def _in_prompt(row: dict[str, Any], place: str) -> dict[str, Any]:
         own = names.get(name, name)
         rendered = name in _RENDERED - {question} and _repeats(str(value), *told)
         if rendered or name in IGNORED:
+            continue
+        # In TRL's data for KTO, a `label` of false marks an answer as bad.
+        matters = name in (*_QUESTIONS, *_ANSWERS, *_RENDERED) or (
+            name == "label" and str(value).lower() == "false"
+        )
+        if own not in _PAIR | BESIDE and not matters:
+            refuse_misspelt([name], _PAIR | BESIDE, place)
             continue
         if own in fields or own not in _PAIR | BESIDE:
             beside = {names.get(other, other): other for other in filled}

@@ -11,6 +11,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from haloforge.schema import Message, Problem, digest
+from haloforge.tasks.asking import REQUEST
+from haloforge.tasks.showing import ADDED
 
 Digests = NDArray[np.uint64]
 Mask = NDArray[np.bool_]
@@ -36,6 +38,19 @@ def turns_digest(turns: Sequence[Message], prefix: str | None = None) -> int:
     if prefix:
         return digest64(prefix.strip())
     return digest64(*(turn["content"].strip() for turn in turns if turn["role"] != "system"))
+
+
+def question_digest(turns: Sequence[Message]) -> int:
+    """A digest that is the same for a question wherever it is asked: it ignores the system prompt,
+    white space, and what haloforge adds to name a language or the functions that tests call."""
+    texts = (turn["content"] for turn in turns if turn["role"] != "system")
+    return digest64(*(" ".join(ADDED.split(REQUEST.sub("", text))[0].split()) for text in texts))
+
+
+def question_of(problem: Problem) -> int:
+    """The `question_digest` of a problem."""
+    prefix = [{"role": "user", "content": problem.prefix}] if problem.prefix else None
+    return question_digest(prefix or problem.turns())
 
 
 def mixed(values: Digests) -> Digests:

@@ -24,16 +24,18 @@ class Measured(NamedTuple):
     suite: dict[str, Any] | None
 
 
-def problems_to_measure(settings: "Settings", chat: bool = True) -> Measured:
+def problems_to_measure(
+    settings: "Settings", chat: bool = True, begun: str | None = None
+) -> Measured:
     """The problems that the `benchmark` settings choose. `chat` says whether the model has a chat
-    template, which decides the prompt style `auto`.
+    template, which decides the prompt style `auto`. `begun` is as in `choose_problems`.
 
     Raises InputError for invalid data or settings.
     """
     chosen = settings.benchmark
     suite = suite_of(chosen.prompts)
     if suite is None:
-        return Measured(*choose_problems(chosen, settings.language), None)
+        return Measured(*choose_problems(chosen, settings.language, begun=begun), None)
     style: Style = INSTRUCT if chat else BASE
     if chosen.prompt_style != "auto":
         style = chosen.prompt_style
@@ -134,3 +136,22 @@ def departures(settings: "Settings", protocol: Protocol) -> list[str]:
         for name, (value, usual) in values.items()
         if value != usual
     ]
+
+
+def eval_settings(settings: "Settings") -> "Settings":
+    """The settings of a benchmark on `raft.eval_prompts`."""
+    chosen = settings.raft
+    of_benchmark = {
+        **settings.benchmark.model_dump(
+            exclude={"k", "limit", "difficulty", "exclude", "attempts"}
+        ),
+        "prompts": chosen.eval_prompts,
+        "samples": chosen.eval_samples,
+        "raw": False,
+        "protocol": "own",
+    }
+    suite = suite_of(str(chosen.eval_prompts))
+    if suite and settings.benchmark.prompt_style == "auto" and INSTRUCT in suite.styles:
+        of_benchmark["prompt_style"] = INSTRUCT  # also for the start, which may be a base
+    benchmark = type(settings.benchmark).model_validate(of_benchmark)
+    return settings.model_copy(update={"benchmark": benchmark})

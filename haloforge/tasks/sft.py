@@ -3,18 +3,25 @@
 from array import array
 from collections.abc import Collection, Iterable, Sequence
 from pathlib import Path
-from typing import Any
+from typing import cast
 
 from haloforge.errors import InputError
-from haloforge.files.jsonl import JsonLines, View
-from haloforge.schema import Message, Problem, asked_turns, digest
+from haloforge.files.jsonl import View
+from haloforge.files.stored import rows_in
+from haloforge.schema import Message, asked_turns, digest
 from haloforge.store.storage import local_path
-from haloforge.tasks.conversations import TOOL, all_turns, read_turns, without_beside
+from haloforge.tasks.answered import NoAnswerError as NoAnswerError
+from haloforge.tasks.answered import check_messages as check_messages
+from haloforge.tasks.answered import conversation as conversation
+from haloforge.tasks.answered import reference_conversations as reference_conversations
+from haloforge.tasks.conversations import without_beside
+from haloforge.tasks.forms.adapter import LeftOut
+from haloforge.tasks.forms.own import conversation_in
+from haloforge.tasks.notes import Notes
 from haloforge.tasks.problems import (
     BUNDLED,
     DEFAULT_LANGUAGE,
     fixed_subset,
-    in_language,
     read_problems,
 )
 
@@ -26,15 +33,17 @@ def read_sft(
     difficulty: Collection[str] = (),
     limit: int | None = None,
     beside: bool = True,
+    keep_empty: bool = False,
 ) -> Sequence[list[Message]]:
-    """The conversations in `source`: the references of a bundled set such as `starter`, or a JSONL
-    file with `text` or `messages`; none for None.
+    """The conversations in `source`: the references of a bundled set such as `starter`, or a file
+    of rows; none for None. Rows without a question or an answer are left out, and reported.
 
     A file is read lazily, so it may be larger than memory. Each conversation ends with an
     assistant's turn, and gets the system prompt `system` if it has none, as in sampling.
     `difficulty` selects problems of a bundled set, `limit` a fixed subset of the conversations.
     Without `beside`, system prompts and reasoning in fields of their own are ignored, as in the
-    first release. Raises InputError with file, line and field.
+    first release; with `keep_empty`, rows with an empty turn stay, as in both releases. Raises
+    InputError with file, line and field.
     """
     if source is None:
         return []
@@ -44,54 +53,24 @@ def read_sft(
         solved = [problem for problem in problems if language in problem.reference]
         subset = fixed_subset(solved, limit, lambda problem: problem.problem_id)
         return [asked_turns(row, None, system) for row in reference_conversations(subset, language)]
-    lines = JsonLines(local_path(source))
-    for index, row in enumerate(lines):
-        conversation(row, lines.place(index))
-    read = (lambda row: row) if beside else without_beside
-    rows = View(lines, lambda index: conversation(read(lines[index]), lines.place(index)))
+    stored, notes, kept = rows_in(local_path(source)), Notes(source), array("q")
+
+    def read(index: int) -> list[Message] | LeftOut:
+        row, place = stored[index], stored.place(index)
+        if keep_empty or not beside:
+            return conversation(row if beside else without_beside(row), place)
+        return conversation_in(row, place, language, notes.ignored)
+
+    for index in range(len(stored)):
+        if isinstance(found := read(index), LeftOut):
+            notes.leave_out(stored.place(index), found.reason)
+        else:
+            kept.append(index)
+    notes.tell(len(kept))
+    rows = View(kept, lambda index: cast(list[Message], read(kept[index])))
     if limit is not None:
         return [asked_turns(row, None, system) for row in fixed_subset(rows, limit, str)]
     return View(rows, lambda index: asked_turns(rows[index], None, system))
-
-
-class NoAnswerError(InputError):
-    """A valid conversation without an answer to train on."""
-
-
-def conversation(row: dict[str, Any], place: str) -> list[Message]:
-    """The turns of one SFT row (see `all_turns`) up to its last answer. Raises InputError that
-    names `place`, NoAnswerError where there is none."""
-    turns = all_turns(row, place)
-    if any(turn["role"] == TOOL for turn in turns):
-        raise NoAnswerError(f"{place}: it has turns of tools")
-    while turns and turns[-1]["role"] != "assistant":
-        turns = turns[:-1]
-    if not turns:
-        raise NoAnswerError(f"{place}: no turn is the assistant's, so there is no answer")
-    if not any(turn["role"] == "user" for turn in turns):
-        raise InputError(f"{place}: no turn is the user's, so there is no question")
-    return turns
-
-
-def check_messages(messages: Any, place: str) -> None:
-    """Raises InputError that names `place` for invalid turns."""
-    if TOOL in [turn["role"] for turn in read_turns(messages, place)]:
-        raise InputError(
-            f"{place}: field 'messages': turns of tools are not learnt; `data prepare` leaves such "
-            "rows out"
-        )
-
-
-def reference_conversations(problems: Iterable[Problem], language: str) -> list[list[Message]]:
-    """The problems with a reference in `language`, each with that as its answer."""
-    return [
-        [
-            *in_language(problem, language).turns(),
-            {"role": "assistant", "content": f"```{language}\n{reference.strip()}\n```"},
-        ]
-        for problem in problems
-        if (reference := problem.reference.get(language)) is not None
-    ]
 
 
 def to_chatml(messages: Iterable[Message]) -> str:

@@ -14,6 +14,8 @@ _SHOWN = (
     rf"|\b(?:def|fn|{_KIND}|named|called)\s+[`'\"]?{{name}}\b"
     rf"|\b{{name}}[`'\"]?\s+(?:{_KIND})\b"
 )
+ADDED = re.compile(r"\n\nYour code (?:should pass these tests:\n\n|must define )")
+"""Matches the beginning of what is added to a prompt."""
 _CODE_SPAN = re.compile(r"`([^`\n]+)`")
 _WORD = re.compile("[A-Z]?[a-z]+")
 

@@ -4,6 +4,7 @@ Special tokens and reasoning tags inside a block are code: programs may print `<
 """
 
 import re
+from bisect import bisect_right
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
@@ -32,7 +33,9 @@ _CLOSING = {
     "analysis": "assistantfinal",
 }
 
-OPEN = re.compile(r"^(?P<before>(?:(?!```|~~~).)*)(?P<fence>`{3,}|~{3,})[ \t]*(?P<info>[^`]*)$")
+OPEN = re.compile(
+    r"^(?P<before>(?>.*?(?=```|~~~)))(?P<fence>`{3,}+|~{3,}+)[ \t]*+(?P<info>[^`]*+)$"
+)
 INLINE = re.compile(r"```[ \t]*([\w+#.-]*)[ \t]+([^`]+?)[ \t]*```")
 # Quote marks and indentation before a fence, repeated before each line of the block.
 MARGIN = re.compile(r"(?:[ \t]*>)*[ \t]*")
@@ -107,8 +110,10 @@ def _ends_line(text: str, tag: re.Match[str]) -> bool:
 def _outside_blocks(text: str, matches: Iterable[re.Match[str]]) -> Iterator[re.Match[str]]:
     """The matches that are in no closed block of `text`."""
     closed = [block for block in blocks(text) if block.closed]
+    starts = [block.start for block in closed]
     for match in matches:
-        if not any(block.start <= match.start() < block.end for block in closed):
+        before = bisect_right(starts, match.start())
+        if not before or match.start() >= closed[before - 1].end:
             yield match
 
 

@@ -51,6 +51,8 @@ BRACES = tuple(name for name, language in LANGUAGES.items() if language.braces)
 PLAIN_BUILD = "multipl-e"
 """The tag of an answer that is built as MultiPL-E does: Rust without any option."""
 MOST_BLOCKS = 50  # only the last ones of an answer with more are considered
+MAX_COMPLETION = 16 * 10**6
+"""Characters of a completion; a longer one has no answer."""
 BODY = re.compile(r"\s*\n?(?:[ \t]+\S|return\b)")
 """The start of a function's body."""
 PRINTS = re.compile(r"\bprint\s*\(|\bstdout\b|\bwrite\s*\(")
@@ -94,6 +96,8 @@ def answer_of(
     block if the problem's language has no toolchain.
     """
     language = default_language(verifier, problem.language)
+    if is_oversized(sample):
+        return None
     if sample.get("code") is not None:
         return as_it_stands(sample["code"], language)
     if problem.prefix is not None:
@@ -113,6 +117,11 @@ def answer_of(
     )
     answer = extract(sample["completion"], language, wanted)
     return answer or last_block(sample["completion"]) if own else answer
+
+
+def is_oversized(sample: Mapping[str, Any]) -> bool:
+    """Whether the sample's `code`, or else its completion, is beyond the limit."""
+    return len(sample.get("code") or sample.get("completion") or "") > MAX_COMPLETION
 
 
 def _continued(completion: str, problem: Problem) -> str:

@@ -14,7 +14,14 @@ from haloforge.schema import CODE_JUDGES, Outcome, Problem, Verdict
 from haloforge.store.cache import cache_folder
 from haloforge.verify import rewards, toolchains
 from haloforge.verify.cache import JudgementCache, content_key
-from haloforge.verify.extract import PLAIN_BUILD, Extracted, answer_of, as_it_stands
+from haloforge.verify.extract import (
+    MAX_COMPLETION,
+    PLAIN_BUILD,
+    Extracted,
+    answer_of,
+    as_it_stands,
+    is_oversized,
+)
 from haloforge.verify.given import given_helpers
 from haloforge.verify.headers import precompile, show
 from haloforge.verify.judges import Judgement, judge
@@ -104,6 +111,12 @@ class Verifier:
         problem.
         """
         problem = self._problem(sample)
+        if is_oversized(sample):
+            why = f"the completion is too long; the limit is {MAX_COMPLETION:,} characters"
+            verdict = self._verdict(
+                sample, problem, "", Judgement(Outcome.NO_CODE, diagnostics=why)
+            )
+            return verdict | ({"raw_outcome": verdict["outcome"]} if self.settings.raw else {})
         answer = answer_of(sample, problem, self.settings.verifier, self.own is not None)
         toolchain, judgement = self._try(answer, problem)
         verdict = self._verdict(sample, problem, toolchain, judgement)

@@ -5,9 +5,12 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
 
 from haloforge.errors import InputError
 from haloforge.schema import Outcome
+from haloforge.store.reader import read_table
 from haloforge.view.columns import NOT_KEPT, Array
 from haloforge.view.index import Table
 
@@ -17,6 +20,7 @@ _SORTS: dict[str, tuple[str, bool]] = {
     "tokens": ("num_tokens", False),
     "-tokens": ("num_tokens", True),
 }
+_SEARCHED = (("samples", "completion"), ("verdicts", "diagnostics"))
 SORTS = ("commits", *_SORTS)
 """`commits` is the order in which samples were committed; a minus means the highest first."""
 
@@ -24,7 +28,8 @@ SORTS = ("commits", *_SORTS)
 @dataclass(frozen=True)
 class Filter:
     """Which samples to show; None and empty values take all. `problem` is an id or, if no problem
-    has it, a part of ids in upper or lower case."""
+    has it, a part of ids in upper or lower case. `text` is looked for in completions and
+    diagnostics, in either case."""
 
     source: str | None = None
     cycle: int | None = None
@@ -34,6 +39,7 @@ class Filter:
     max_reward: float | None = None
     kept: bool | None = None
     sort: str = "commits"
+    text: str = ""
 
     def check(self, table: Table) -> None:
         """Raises InputError for values that do not exist in `table`, and names those that do."""
@@ -108,6 +114,8 @@ def find(table: Table, wanted: Filter) -> Found:
         mask &= columns["reward"].astype(np.float64) <= _stored(wanted.max_reward)
     if wanted.kept is not None:
         mask &= columns["rank"] > NOT_KEPT if wanted.kept else columns["rank"] == NOT_KEPT
+    if wanted.text:
+        mask &= _containing(table, wanted.text, mask)
     names = table.dictionary["outcome"]
     outcomes = list(names.all)  # another thread may add to it
     counts = np.bincount(columns["outcome"][mask], minlength=len(outcomes)).tolist()
@@ -120,6 +128,17 @@ def find(table: Table, wanted: Filter) -> Found:
         rows = rows[np.argsort(-values if falling else values, kind="stable")]
     by_outcome = {name: n for name, n in zip(outcomes, counts, strict=True) if n}
     return Found(rows.astype(np.int32), by_outcome)
+
+
+def _containing(table: Table, text: str, among: Array) -> Array:
+    """For each row whether it has `text`; only shards with a row `among` these are read."""
+    found = np.zeros(len(table), bool)
+    for shard, begin, end in zip(table.shards, table.begins, table.begins[1:], strict=False):
+        for what, name in _SEARCHED if among[begin:end].any() else ():
+            texts = read_table(shard.path(what), [name])[name].cast(pa.binary())  # maybe no UTF-8
+            matches = pc.match_substring(texts, text, ignore_case=True).fill_null(False)
+            found[begin:end] |= matches.to_numpy()
+    return found
 
 
 def _stored(reward: float) -> float:

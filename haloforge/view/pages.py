@@ -1,5 +1,6 @@
 """The pages as HTML without scripts. Templates escape all that comes from files."""
 
+from collections import Counter
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
@@ -8,11 +9,14 @@ import jinja2
 from markupsafe import Markup
 
 from haloforge.console.sanitize import clipped, first_line, telling_line, visible
-from haloforge.errors import HaloforgeError, InfraError
+from haloforge.errors import HaloforgeError, InfraError, InputError
 from haloforge.schema import Outcome
+from haloforge.store.layout import REPORT
 from haloforge.verify.extract import extract, last_block
 from haloforge.view import urls
+from haloforge.view.changes import CHANGES, changes, compared
 from haloforge.view.code import Shown, excerpt, problem_and_code, shown
+from haloforge.view.explain import failed_test, why_not_trained
 from haloforge.view.filters import Filter, Finder, cycles_of, kinds_of
 from haloforge.view.index import Index, SampleKey, Table
 from haloforge.view.lineage import lineage
@@ -45,7 +49,7 @@ class Pages:
             undefined=jinja2.StrictUndefined,
             finalize=_visible,
         )
-        self._templates.globals.update(urls=urls, Filter=Filter, page_rows=PAGE_ROWS)
+        self._templates.globals.update(urls=urls, Filter=Filter, page_rows=PAGE_ROWS, as_text=shown)
 
     def check(self) -> None:
         """Raises InputError if the folder is no run's."""
@@ -64,6 +68,40 @@ class Pages:
         """The page of a sample. Raises NotFoundError if there is none."""
         wanted, key = urls.filter_of(query), urls.named_of(query)
         return latest(self._index, lambda table: self._sample(table, wanted, key))
+
+    def problems_page(self, query: Query) -> str:
+        """The view by problem. Raises InputError for an invalid query."""
+        table, change = self._index.table(), query.get("change") or ""
+        if change and change not in CHANGES:
+            raise InputError(f"change: expected one of {', '.join(CHANGES)}, found '{change}'")
+        before, after = compared(table, query.get("before"), query.get("after"))
+        found = changes(table, before, after)
+        chosen = [each for each in found if change in ("", each.kind)]
+        pages = max(1, -(-len(chosen) // PAGE_ROWS))
+        page = min(urls.page_of(query), pages)
+        rows = [
+            (each, first_line(self._problems.find(after, each.problem).prompt or "", _LINE))
+            for each in chosen[(page - 1) * PAGE_ROWS : page * PAGE_ROWS]
+        ]
+        return self._page(
+            "problems",
+            table.faults,
+            sources=table.sources,
+            before=before,
+            after=after,
+            kinds=CHANGES,
+            counts=Counter(each.kind for each in found),
+            change=change,
+            rows=rows,
+            page=page,
+            pages=pages,
+        )
+
+    def report(self) -> bytes:
+        """The run's report. Raises NotFoundError if it has none."""
+        if not (self._run / REPORT).is_file():
+            raise NotFoundError("this run has no report; `halo-forge report` writes one")
+        return (self._run / REPORT).read_bytes()
 
     def raw(self, query: Query) -> bytes:
         """The bytes of a text as they are stored. Raises NotFoundError if there is none."""
@@ -99,7 +137,7 @@ class Pages:
     """Its name in the first release."""
 
     def _page(self, name: str, faults: Sequence[str], **values: Any) -> str:
-        values = {"run": self._run.resolve().name, **values}
+        values = {"run": self._run.resolve().name, "home": True, **values}
         return self._templates.get_template(f"{name}.html.j2").render(faults=faults, **values)
 
     def _list(self, table: Table, wanted: Filter, page: int) -> str:
@@ -151,6 +189,8 @@ class Pages:
             diagnostics=shown(whole.verdict["diagnostics"].rstrip("\n")),
             answer=shown(whole.sample["completion"]),
             prompt=shown(prompt) if prompt is not None else None,
+            test=failed_test(self._problems, whole),
+            why_not_trained=why_not_trained(whole),
             why_no_prompt=problem.why_not,
             steps=lineage(self._run, table, whole),
             facts=_facts(whole, problem),

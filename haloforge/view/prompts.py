@@ -9,7 +9,16 @@ from typing import Any, NamedTuple
 import yaml
 
 from haloforge.errors import HaloforgeError, InfraError
-from haloforge.store.problems_table import PROBLEMS, problem_row, stored_problems
+from haloforge.schema import Problem, Test
+from haloforge.store.problems_table import (
+    PROBLEMS,
+    TESTS,
+    asked,
+    problem_row,
+    shortened,
+    stored_problems,
+    stored_test,
+)
 from haloforge.store.repairs import REPAIRS, turns_told
 from haloforge.view.sources import Source
 
@@ -61,6 +70,24 @@ class Problems:
             question += _read_told(path, path.stat().st_mtime_ns).get(sample["parent"], "")
         return question
 
+    def test(self, source: Source, problem: str, number: int) -> Test | None:
+        """A test of the problem, counted from 1: as the run stored it, or else from the file that
+        its settings name, if that has the same prompt. None if it is in neither."""
+        for folder in self._folders(source):
+            if (folder / PROBLEMS).is_file():
+                if found := stored_test(folder / TESTS, problem, number):
+                    return found
+                break
+        for prompts, language in self._sources(source):
+            for known in _read_whole(prompts, language):
+                same = (
+                    known.problem_id == problem
+                    and asked(known) == self.find(source, problem).prompt
+                )
+                if same and number <= len(known.tests):
+                    return shortened(known.tests[number - 1])
+        return None
+
     def verifier(self, source: Source) -> str:
         """The verifier that judged the samples of `source`, by its settings."""
         settings = next(self._settings(source), {})
@@ -74,15 +101,22 @@ class Problems:
     def _from_settings(self, source: Source, problem: str, faults: list[str]) -> StoredProblem:
         """The problem from the file that the run's settings name: runs of earlier versions have no
         `problems.parquet`. Nothing is downloaded."""
+        for prompts, language in self._sources(source):
+            missing = f"{PROBLEMS} is not there, nor is it among {prompts}"
+            return _read_prompts(prompts, language).get(
+                problem, StoredProblem(None, why_not=missing)
+            )
+        why = "; ".join(faults) or f"{PROBLEMS} is not there, nor settings that name the problems"
+        return StoredProblem(None, why_not=why)
+
+    def _sources(self, source: Source) -> Iterator[tuple[str, str | None]]:
+        """The source of the problems, and their language, by the nearest settings that name one."""
         section = "raft" if source.is_cycle else "benchmark"
         for settings in self._settings(source):
             prompts, language = _section(settings, section).get("prompts"), settings.get("language")
             if isinstance(prompts, str):
-                problems = _read_prompts(prompts, language if isinstance(language, str) else None)
-                missing = f"{PROBLEMS} is not there, nor is it among {prompts}"
-                return problems.get(problem, StoredProblem(None, why_not=missing))
-        why = "; ".join(faults) or f"{PROBLEMS} is not there, nor settings that name the problems"
-        return StoredProblem(None, why_not=why)
+                yield prompts, language if isinstance(language, str) else None
+                return
 
     def _settings(self, source: Source) -> Iterator[dict[str, Any]]:
         """The settings in the folder of `source` and in its parents."""
@@ -120,12 +154,18 @@ def _read_told(path: Path, changed: int) -> dict[str, str]:
 
 @lru_cache(_CACHED_FILES)
 def _read_prompts(prompts: str, language: str | None) -> dict[str, StoredProblem]:
-    """The problems in `prompts`; empty if that cannot be read any more."""
-    from haloforge.tasks.problems import read_problems
+    """The problems in `prompts`, of an earlier version's run that did not store them; empty if that
+    cannot be read any more."""
+    return _by_id(map(problem_row, _read_whole(prompts, language)))
+
+
+@lru_cache(2)
+def _read_whole(prompts: str, language: str | None) -> list[Problem]:
+    from haloforge.tasks.problems import as_released
 
     with suppress(HaloforgeError, OSError):
-        return _by_id(map(problem_row, read_problems(prompts, language)))
-    return {}
+        return as_released(prompts, language)
+    return []
 
 
 def _by_id(rows: Iterable[dict[str, Any]]) -> dict[str, StoredProblem]:

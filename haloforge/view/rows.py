@@ -38,6 +38,8 @@ class Whole(NamedTuple):
     rank: int | None
     """The rank in its own cycle's training set."""
     trained_in: dict[int, int]
+    selected_from: bool = False
+    """Whether its cycle has selected the samples to train on."""
 
 
 def read_places(
@@ -129,6 +131,7 @@ def whole_rows(table: Table, rows: Sequence[int]) -> list[Whole]:
                 | verdict_faults[place.shard.path("verdicts")],
                 rank if rank > NOT_KEPT else None,
                 table.trained_in(row),
+                rank >= NOT_KEPT,
             )
         )
     return whole

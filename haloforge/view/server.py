@@ -22,7 +22,11 @@ from haloforge.view.pages import NotFoundError, Pages
 TOKEN = "HALOFORGE_VIEW_TOKEN"
 LEAST_TOKEN = 16
 _COOKIE = "haloforge_view"
-_PATHS = ("/", "/sample", "/raw", "/id")
+# Whoever wrote the run may have put anything into that file.
+_OF_REPORT = (
+    "sandbox; default-src 'none'; style-src 'unsafe-inline'; img-src data:; frame-ancestors 'none'"
+)
+_PATHS = ("/", "/sample", "/raw", "/id", "/problems", "/report")
 _PUBLIC = ("/style.css", "/icon.svg")  # the pages that refuse access need them too
 _HEADERS = {
     "Content-Security-Policy": "default-src 'none'; style-src 'self'; img-src 'self'; "
@@ -61,6 +65,14 @@ def build(pages: Pages, token: str | None) -> web.Application:
     async def sample(request: web.Request) -> web.Response:
         return _html(await asyncio.to_thread(pages.sample_page, request.query))
 
+    async def problems(request: web.Request) -> web.Response:
+        return _html(await asyncio.to_thread(pages.problems_page, request.query))
+
+    async def report(request: web.Request) -> web.Response:
+        body = await asyncio.to_thread(pages.report)
+        headers = {"Content-Security-Policy": _OF_REPORT}
+        return web.Response(body=body, headers=headers, content_type="text/html", charset="utf-8")
+
     async def raw(request: web.Request) -> web.Response:
         body = await asyncio.to_thread(pages.raw, request.query)
         name = f"{request.query['what']}.txt"
@@ -78,6 +90,8 @@ def build(pages: Pages, token: str | None) -> web.Application:
         [
             web.get("/", home),
             web.get("/sample", sample),
+            web.get("/problems", problems),
+            web.get("/report", report),
             web.get("/raw", raw),
             web.get("/id", by_id),
             *(web.get(path, static) for path in _PUBLIC),
@@ -206,7 +220,8 @@ def _same(given: str, known: str) -> bool:
 
 
 async def _with_headers(request: web.Request, response: web.StreamResponse) -> None:
-    response.headers.update(_HEADERS)
+    for name, value in _HEADERS.items():
+        response.headers.setdefault(name, value)
     response.headers.pop("Server", None)
 
 

@@ -14,6 +14,7 @@ from haloforge.console.output import plain, standard_output
 from haloforge.console.sanitize import clipped, telling_line, visible
 from haloforge.schema import Outcome
 from haloforge.view.code import excerpt, problem_and_code
+from haloforge.view.explain import failed_test, why_not_trained
 from haloforge.view.filters import Filter, find
 from haloforge.view.index import Index, Table
 from haloforge.view.prompts import Problems
@@ -89,6 +90,8 @@ def _record(whole: Whole, problems: Problems) -> dict[str, Any]:
         "code_language": code.language if code else None,
         "invalid_utf8": whole.damaged,
         "faults": [*whole.faults.values()],
+        "failed_test": test._asdict() if (test := failed_test(problems, whole)) else None,
+        "why_not_trained": why_not_trained(whole),
     }
 
 
@@ -166,6 +169,12 @@ def _print_whole(console: Console, whole: Whole, problems: Problems) -> None:
     shown = code.code if code else sample["completion"]
     _print_text(console, "Code" if code else "Answer, in which no code is found", shown)
     _print_text(console, "Diagnostics", verdict["diagnostics"])
+    if test := failed_test(problems, whole):
+        titles = (f"Input of test {test.number}", "Expected output", "Actual output")
+        for title, text in zip(titles, test[1:], strict=True):
+            _print_text(console, title, text if text.strip() else "(empty)")
+    if why := why_not_trained(whole):
+        console.print(Text.assemble(("Not trained on: ", "bold"), visible(why)))
 
 
 def _print_text(console: Console, title: str, text: str) -> None:

@@ -35,6 +35,7 @@ def filter_of(query: Query) -> Filter:
         max_reward=_number(query, "max_reward"),
         kept=None if not kept else kept == "yes",
         sort=query.get("sort") or "commits",
+        text=query.get("text") or "",
     )
 
 
@@ -60,6 +61,12 @@ def sample_url(named: SampleKey, wanted: Filter | None = None, path: str = "/sam
     """The address of a sample, with the filter of the list that it is in."""
     name = {"in": named.source, "of": named.problem, "n": named.number}
     return _url(path, name | _fields(wanted or Filter()))
+
+
+def problems_url(before: str, after: str, change: str = "", page: int = 1) -> str:
+    """The address of the view by problem, which compares the sources with these keys."""
+    fields = {"before": before, "after": after, "change": change, "page": page if page > 1 else ""}
+    return _url("/problems", {name: value for name, value in fields.items() if value})
 
 
 def raw_url(named: SampleKey, what: str) -> str:
@@ -95,6 +102,7 @@ def _fields(wanted: Filter) -> dict[str, object]:
         "max_reward": number(wanted.max_reward),
         "kept": _KEPT[wanted.kept],
         "sort": "" if wanted.sort == "commits" else wanted.sort,
+        "text": wanted.text,
     }
     return {name: value for name, value in fields.items() if value}
 

@@ -4,12 +4,12 @@ import json
 
 import pytest
 
-from haloforge.data.adapters.cases import judge_fields
-from haloforge.data.adapters.own import adapt_own
-from haloforge.data.adapters.problem import showing_problem
 from haloforge.data.sources import find_source
 from haloforge.errors import InputError
 from haloforge.files.rows import Row
+from haloforge.tasks.forms.cases import judge_fields
+from haloforge.tasks.forms.own import adapt_own
+from haloforge.tasks.forms.problem import showing_problem
 
 PAIR = {"input": "2\n", "output": "4\n"}
 COLUMNS = {"inputs": ["2\n"], "outputs": ["4\n"]}
@@ -158,8 +158,8 @@ def test_a_question_and_its_answer_are_a_problem_and_metadata_is_left_out():
     row = Row({"id": 7, "prompt": "Double it.", "tests": TWICE, "reference": "print()"}, "x")
     row["language"] = "python"
     assert adapt_own(row, None, answered=False).problem["reference"] == {"python": "print()"}
-    with pytest.raises(InputError, match=r"field 'title'.*; --map field=column"):
-        adapt_own(Row({**row, "title": "Two"}, "x"), None, answered=False)
+    titled = adapt_own(Row({**row, "title": "Two"}, "x"), None, answered=False)
+    assert titled.ignored == {"id", "title"}
 
 
 def test_columns_that_leave_no_doubt_need_no_map():

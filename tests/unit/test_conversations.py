@@ -6,7 +6,6 @@ from pathlib import Path
 import pytest
 
 from haloforge.config import Settings
-from haloforge.data.adapters.problem import showing_problem
 from haloforge.data.lines import Writing
 from haloforge.data.plan import plan
 from haloforge.data.prompts import asked_row
@@ -16,6 +15,7 @@ from haloforge.errors import InputError
 from haloforge.schema import digest_of
 from haloforge.stages.sft import inputs_of
 from haloforge.tasks.conversations import turns_of
+from haloforge.tasks.forms.problem import showing_problem
 from haloforge.tasks.problems import parse_problem
 from haloforge.tasks.sft import read_sft
 from tests.unit.test_prepare import OWN, written
@@ -135,7 +135,7 @@ def test_a_run_goes_on_with_the_rows_that_it_began_with(tmp_path):
 
 
 def test_plain_turns_are_taken_as_they_are(tmp_path):
-    turns = [SYSTEM, USER, {"role": "assistant", "content": " a\n"}, USER, {**MODEL, "content": ""}]
+    turns = [SYSTEM, USER, {"role": "assistant", "content": " a\n"}, USER, MODEL]
     rows = read_sft(of(tmp_path / "rows.jsonl", {"messages": turns, "prompt": "x", "stars": 5}))
     assert [*rows] == [turns]
 
@@ -199,8 +199,8 @@ def test_what_gives_no_answer_to_learn_is_left_out_and_counted():
             "field 'prompt' is not known",
         ),
         (
-            {"instruction": ASKED, "context": CODE, "response": ANSWER, "rating": 5},
-            "--map prompt=instruction --map answer=response --map input=context",
+            {"instruction": ASKED, "context": CODE, "response": ANSWER, "output": CODE},
+            "--map prompt=instruction --map answer=output --map input=context",
         ),
         ({"prompt": ASKED, "answer": "x", "history": [["1", "2", "3"]]}, "found in turn 1"),
         (

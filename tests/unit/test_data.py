@@ -35,10 +35,10 @@ def jsonl(path, *rows):
         ("{", "line 2: not valid JSON"),
         ("[1]", "line 2: expected a JSON object"),
         ({"tests": []}, "line 2: field 'prompt' is missing"),
-        ({"prompt": "x", "promt": "y"}, "line 2: field 'promt': Extra inputs"),
-        ({"prompt": "x", "tests": [{"stdin": "1"}]}, "line 2: field 'tests.0.stdout'"),
-        ({"prompt": "x", "test_cases": []}, "p.jsonl --for problems --no-test --output"),
-        ({"prompt": "x", "tests": [{"input": "1"}]}, "` converts the forms of other data sets"),
+        ({"prompt": "x", "promt": "y"}, "line 2: field 'promt' is unknown; did you mean 'prompt'?"),
+        ({"prompt": "x", "tests": [{"stdin": "1"}]}, "line 2: field 'tests': expected tests"),
+        ({"prompt": "x", "test_cases": []}, "expected at least one test"),
+        ({"prompt": "x", "tests": [{"input": "1"}]}, "each with 'input' and 'output'"),
         ({"text": "hello"}, "line 2: field 'text': expected '<|im_start|>"),
     ],
 )
@@ -244,8 +244,8 @@ def test_an_answer_in_turns_that_are_text_is_no_part_of_the_question(tmp_path, c
     assert read_problems(str(jsonl(tmp_path / "p.jsonl", {**known, "tests_passed": 5})))[0].tests
     for name in ("test_cases", "input_output"):
         tested = {column: turns, name: [{"input": "1", "output": "1"}]}
-        with pytest.raises(InputError, match=rf"field '{name}': tests, .*`halo-forge data prepare"):
-            read_problems(str(jsonl(tmp_path / "p.jsonl", tested)))
+        [problem] = read_problems(str(jsonl(tmp_path / "p.jsonl", tested)))
+        assert (problem.turns(), len(problem.tests)) == (turns[:1], 1)
     asked = {column: [{**turns[0], "content": [{"type": "text", "text": "Add."}]}, turns[1]]}
     asked["system_prompt"] = "Be brief."
     [problem] = read_problems(str(jsonl(tmp_path / "p.jsonl", asked)))

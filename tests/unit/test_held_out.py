@@ -16,7 +16,7 @@ def watched(run, results, monkeypatch, **raft):
     """What watches a run whose start and cycles have these results, and where it keeps each."""
     folders, left = [], iter(results)
 
-    def benchmark(session, policy, output, settings, on_card):
+    def benchmark(session, policy, output, settings, on_card, like):
         assert not on_card
         folders.append(output)
         return next(left)

@@ -18,8 +18,12 @@ RESOLVE = """
 import json, sys
 from haloforge.errors import HaloforgeError
 from haloforge.model.bases import resolve_base
+from haloforge.model.names import check_model
 for name in sys.argv[1:]:
     try:
+        if name.startswith("check "):
+            print(json.dumps(check_model(name.removeprefix("check "))))
+            continue
         base = resolve_base(name)
         told = [base.public_id, base.digest, base.license, str(base.path)]
     except HaloforgeError as error:
@@ -100,6 +104,7 @@ def resolved(tmp_path_factory):
     server = ThreadingHTTPServer(("127.0.0.1", 0), type("Hub", (StandInHub,), {"folder": folder}))
     threading.Thread(target=server.serve_forever, daemon=True).start()
     names = [*shapes, f"acme/tiny@{EARLIER}", "acme/nothing", "acme/a model", "acme/a--b"]
+    names += ["check acme/nothing", "check acme/gated", "check acme/older"]
     hub = f"http://127.0.0.1:{server.server_port}"
     home = {"HF_HOME": str(tmp_path_factory.mktemp("home")), "HF_TOKEN": ""}
     done = subprocess.run(
@@ -138,3 +143,8 @@ def test_an_id_resolves_to_its_revision_and_to_what_is_loaded(resolved):
 def test_what_is_not_to_be_had_is_a_line_that_says_what_to_do(resolved, name, kind, told):
     assert resolved[name].startswith(f"{kind}: model '{name}'") and told in resolved[name]
     assert "\n" not in resolved[name]
+
+
+def test_an_id_that_the_hub_lacks_is_refused_before_a_run(resolved):
+    assert "no such folder, and none on the Hugging Face hub" in resolved["check acme/nothing"]
+    assert resolved["check acme/gated"] is resolved["check acme/older"] is None

@@ -227,7 +227,11 @@ def test_a_pipeline_is_one_run_with_a_log_a_stage(tmp_path, pages):
         assert (line["stage"], line["message"]) == (told.replace(" ", "_"), f"in {told}")
     assert [page.written for page in pages] == [2]
     points = points_of(tmp_path / "p" / "tensorboard")
-    expected = [("benchmark_base/pass_at_1", 0, 0.25), ("held_out/pass_at_1", 0, 0.25)]
+    expected = [
+        ("benchmark_base/pass_at_1", 0, 0.25),
+        ("benchmark/pass_at_1", 0, 0.25),
+        ("held_out/pass_at_1", 0, 0.25),
+    ]
     assert points == expected
 
 

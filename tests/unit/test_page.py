@@ -173,12 +173,16 @@ def test_a_pipeline_tells_before_and_after(tmp_path):
         (folder / "results.json").write_text(found.model_dump_json())
     (tmp_path / "seconds.json").write_text(json.dumps({"sft": 75.0, "raft": 4000.5}))
     page, warnings = warned(tmp_path)
-    for told in ("2.0% (", "38.0% (", "+36.0 [", "12.5%", "1 min 15 s", "1 h 06 min", "Before and"):
+    for told in ("2.0% [", "38.0% [", "+36.0 [", "12.5%", "1 min 15 s", "1 h 06 min", "Before and"):
         assert told in page
     assert 'class="sure"' in page
     assert "<b>mine" not in page
     assert ">finished<" in page
-    assert "6 in SFT" in warnings["few-steps"]
+    assert page.index('id="measures"') < page.index('id="what"')
+    assert "few-steps" not in warnings  # they were enough for a clear gain
+    (tmp_path / "benchmark" / "raft" / "results.json").unlink()
+    (tmp_path / "benchmark" / "sft" / "results.json").unlink()
+    assert "6 in SFT" in warned(tmp_path)[1]["few-steps"]
 
 
 def test_a_benchmark_and_sft_have_pages_of_their_own(tmp_path):

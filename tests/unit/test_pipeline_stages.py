@@ -19,14 +19,14 @@ def test_sft_can_be_left_out(tmp_path, monkeypatch, data):
     def trains(name):
         return lambda session, policy, output: began.append((name, policy)) or name
 
-    def benchmark(session, policy, output):
+    def benchmark(session, policy, output, like):
         began.append((output.name, policy))
         return SimpleNamespace(name=output.name)
 
     session = MagicMock(policy=lambda _: "start", engine_starts=1, seconds_starting=1.0)
     session.report.under_way.return_value = nullcontext()
     monkeypatch.setattr(module, "Session", lambda settings: nullcontext(session))
-    monkeypatch.setattr(module, "check_pipeline", lambda settings: None)
+    monkeypatch.setattr(module, "check_pipeline", lambda settings, fresh: None)
     monkeypatch.setattr(module, "benchmark", benchmark)
     monkeypatch.setattr(module, "sft", trains("sft"))
     monkeypatch.setattr(module, "raft", trains("raft"))

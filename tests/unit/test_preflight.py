@@ -65,6 +65,7 @@ def test_a_dry_run_of_raft_shows_the_first_problem_as_the_model_is_asked(tmp_pat
     assert told["first"]["messages"][-1]["content"] == "```python\na = int(input())"
     given = dict.fromkeys(("base", "base_public_id", "base_digest", "parent", "chat_template"), "")
     trained = AdapterInfo(**given, stage="sft", system="Be exact.")
+    (tmp_path / "adapter_config.json").write_text("{}")
     (tmp_path / INFO_FILE).write_text(trained.model_dump_json())
     told = CliRunner().invoke(cli, [*command, "--checkpoint", str(tmp_path), "--json"]).stdout
     assert json.loads(told)["first"]["messages"][0]["content"] == "Be exact."

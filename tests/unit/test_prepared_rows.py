@@ -119,7 +119,7 @@ def test_a_hidden_name_is_shown_where_a_row_of_sft_is_a_problem(tmp_path):
     row = row_of({"messages": TURNS, "test_code": "assert secret() == 1"})
     (tmp_path / "sft.jsonl").write_text(json.dumps(row) + "\n")
     [problem] = read_problems(str(tmp_path / "sft.jsonl"))
-    assert problem.turns()[-1]["content"].endswith("must define `secret()`.")
+    assert "must define `secret()`." in problem.turns()[-1]["content"]
 
 
 def test_half_a_surrogate_pair_is_told_of_any_field():

@@ -56,7 +56,7 @@ def test_what_is_there_is_not_written_again(tmp_path):
     before = (tmp_path / PROBLEMS).stat()
     write_problems(tmp_path, [problem("a")])
     assert (tmp_path / PROBLEMS).stat() == before
-    assert [path.name for path in tmp_path.iterdir()] == [PROBLEMS]
+    assert {path.name for path in tmp_path.iterdir()} == {PROBLEMS, "tests.parquet"}
 
 
 def test_a_raft_run_has_them_and_is_the_same_run_with_them(tmp_path):
@@ -68,7 +68,7 @@ def test_a_raft_run_has_them_and_is_the_same_run_with_them(tmp_path):
     _open(session, POLICY, run, fresh=False)
     identity = (run / "run.json").read_text()
     found = Problems(run).find(Source("cycle_1", run / "cycle_1", "samples", 1), "a")
-    assert (found.prompt, found.language) == ("Do a.", "cpp")
+    assert found.prompt.startswith("Do a.\n\nAnswer with one C++") and found.language == "cpp"
     _open(session, POLICY, run, fresh=False)
     assert (run / "run.json").read_text() == identity
     (run / "run.json").write_text("{ torn")

@@ -29,7 +29,7 @@ def test_a_conversation_stays_one_and_a_problem_as_it_is():
     longer = [USER, ANSWER, {"role": "user", "content": "Print 2."}]
     assert asked_row({"messages": [*longer, ANSWER]}, "f, line 1") == {"messages": longer}
     problem = {"prefix": "def f():", "test_code": "assert f()", "entry_point": "f"}
-    assert asked_row(problem, "f, line 1") is problem
+    assert asked_row(problem, "f, line 1") == problem
     with pytest.raises(InputError, match="line 1: no turn is the user's"):
         asked_row({"messages": [ANSWER]}, "f, line 1")
 

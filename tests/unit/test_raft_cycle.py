@@ -16,6 +16,7 @@ from haloforge.raft.cycle import _open, _Run
 from haloforge.raft.difficulty import PASS_RATES, record_rates
 from haloforge.raft.select import select
 from haloforge.raft.training_set import TrainingSet
+from haloforge.tasks.asking import with_language_told
 from tests.observing import unobserved
 from tests.raft_runs import Row, problem, write_cycle
 
@@ -134,7 +135,8 @@ def test_what_changes_what_is_trained_on_is_another_run(name, value, tmp_path):
 
 
 def test_a_history_is_told_by_its_contents(tmp_path, capsys):
-    record_rates(tmp_path / "before", 1, [problem("easy")], [8], [3], "policy")
+    easy = with_language_told(problem("easy"))  # as a run reads it
+    record_rates(tmp_path / "before", 1, [easy], [8], [3], "policy")
     raft = {"curriculum": "historical", "history": str(tmp_path / "before")}
     opened(tmp_path, **raft)
     assert "raft: 1 pass rates from" in " ".join(capsys.readouterr().err.split())
@@ -142,7 +144,7 @@ def test_a_history_is_told_by_its_contents(tmp_path, capsys):
     assert (carried["cycle"], carried["solved"]) == (0, 3)
     moved = (tmp_path / "before").rename(tmp_path / "moved")
     opened(tmp_path, **{**raft, "history": str(moved)})
-    record_rates(moved, 2, [problem("easy")], [8], [5], "policy")
+    record_rates(moved, 2, [easy], [8], [5], "policy")
     with pytest.raises(InputError, match=r"history: was \w+, is now"):
         opened(tmp_path, **{**raft, "history": str(moved)})
     with pytest.raises(InputError, match=r"raft.history .* this run's own"):

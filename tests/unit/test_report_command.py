@@ -19,11 +19,11 @@ def test_it_prints_the_path(tmp_path):
     run.mkdir()
     (run / "results.json").write_text(passing([1, 2], 5).model_dump_json())
     found = CliRunner().invoke(cli, ["report", str(run)], catch_exceptions=False)
-    assert found.output == f"{run / 'report.html'}\n"
+    assert found.stdout == f"{run / 'report.html'}\n"
     assert (run / "report.html").stat().st_size > 10_000
     run = write_raft(tmp_path / "trained", steps=3)
     found = CliRunner().invoke(cli, ["report", str(run), "--json"], catch_exceptions=False)
-    told = json.loads(found.output)
+    told = json.loads(found.stdout)
     assert told["report"] == str(run / "report.html")
     assert "3 in cycle 1" in told["warnings"][0]
 

@@ -7,7 +7,6 @@ import pytest
 from click.testing import CliRunner
 
 from haloforge.cli.data import data_group
-from haloforge.data.adapters.fields import flag, number, texts
 from haloforge.data.catalogue import entries
 from haloforge.data.lines import Writing
 from haloforge.data.plan import plan
@@ -15,6 +14,7 @@ from haloforge.data.prepare import _parts, _Pool
 from haloforge.data.sources import Source
 from haloforge.errors import InputError
 from haloforge.files.rows import Row
+from haloforge.tasks.forms.fields import flag, number, texts
 from tests.unit.set_rows import APPS, CODE_CONTESTS, CODEFORCES, COTS, SELF_OSS
 from tests.unit.test_adapters import problem, reason
 from tests.unit.test_prepare import OWN, TURNS, of_entry, written
@@ -174,6 +174,7 @@ def test_a_variant_of_a_variant_of_a_test_does_not_train(tmp_path):
     source = Source("rows.jsonl", "", files=("rows.jsonl",), test_files=("test.jsonl",))
     pool = _Pool(plan(source, tmp_path / "o.jsonl", "sft"), tmp_path / "none")
     columns = {"prompt": (1, 2, 2, 3, 4), "group": (5, 5, 6, 7, 6), "name": (1, 2, 3, 4, 5)}
+    columns["language"] = (0,) * 5
     pool.columns = {name: np.array(values, np.uint64) for name, values in columns.items()}
     pool.kept["train"] = 4
     trained, tested = _parts(pool)

@@ -88,14 +88,13 @@ def test_a_fault_of_the_tests_is_the_row_s_and_one_of_ours_is_not(outcome, diagn
     assert _fault({"completion": None}, verdict) == expected
 
 
-def test_a_pass_takes_the_first_rows_that_are_left(monkeypatch):
-    monkeypatch.setattr(judging, "PASS_ROWS", 4)
+def test_a_pass_takes_the_first_rows_that_are_left():
     counts = np.array([2, 0, 3, 1, 9, 1])
-    assert np.flatnonzero(_first(counts > 0, counts)).tolist() == [0]
+    assert np.flatnonzero(_first(counts > 0, counts, 4)).tolist() == [0]
     left = np.array([False, False, True, True, True, True])
-    assert np.flatnonzero(_first(left, counts)).tolist() == [2, 3]
+    assert np.flatnonzero(_first(left, counts, 4)).tolist() == [2, 3]
     left[[2, 3]] = False
-    assert np.flatnonzero(_first(left, counts)).tolist() == [4]
+    assert np.flatnonzero(_first(left, counts, 4)).tolist() == [4]
 
 
 @pytest.mark.parametrize(
@@ -141,7 +140,7 @@ def test_what_was_under_way_where_a_process_died_is_judged_again(tmp_path, monke
     monkeypatch.setattr(judging, "PASS_ROWS", 4)
     monkeypatch.setattr(judging, "StoredSamples", Stored)
     monkeypatch.setattr(judging, "judged_rows", judged_rows)
-    monkeypatch.setattr(references.ray, "put", lambda value: value)
+    monkeypatch.setattr("ray.put", lambda value: value)
     settings = SimpleNamespace(verify=VerifySettings())
     session = SimpleNamespace(
         settings=settings, report=Report(), fleet=Fleet(1, 1, 1.0), observer=unobserved()

@@ -3,7 +3,7 @@
 import re
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
-from typing import Literal
+from typing import TYPE_CHECKING, Literal
 
 from rich.box import Box
 from rich.table import Table
@@ -17,8 +17,10 @@ from haloforge.console.names import at_fault, few, plural
 from haloforge.console.output import standard_output
 from haloforge.console.sanitize import one_line, visible
 from haloforge.schema import UNSCORED, Outcome, num_scored
-from haloforge.stages.references import ReferenceResult
-from haloforge.stages.rescore import Scores
+
+if TYPE_CHECKING:  # they import Ray, which takes seconds
+    from haloforge.stages.references import ReferenceResult
+    from haloforge.stages.rescore import Scores
 
 Rows = list[list[str]]
 """A table, its head first."""
@@ -195,7 +197,7 @@ def columns(rows: Sequence[Sequence[str]], whole: bool = False) -> list[str]:
     return ["".join(segment.text for segment in line).rstrip() for line in lines]
 
 
-def scores_table(found: Scores) -> str:
+def scores_table(found: "Scores") -> str:
     """Outcomes with counts and rewards, then unscored samples, sandbox and toolchains."""
     scored = num_scored(found.outcomes)
     rows = [
@@ -222,7 +224,7 @@ def _counted(counts: Counter[str]) -> str:
     return ", ".join(f"{name} ({count})" for name, count in counts.most_common() if count) or "none"
 
 
-def proofs_table(proofs: Sequence[ReferenceResult]) -> str:
+def proofs_table(proofs: Sequence["ReferenceResult"]) -> str:
     """One row for each reference solution that failed or could not be judged."""
     rows = [
         [

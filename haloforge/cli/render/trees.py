@@ -4,7 +4,7 @@ import json
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from haloforge.benchmark.compare import compare
 from haloforge.benchmark.results import Result
@@ -12,11 +12,13 @@ from haloforge.cli.render.comparison import comparison_tree
 from haloforge.model.adapter import read_info
 from haloforge.model.policy import Policy
 from haloforge.schema import UNSCORED
-from haloforge.stages.references import ReferenceResult
-from haloforge.stages.rescore import Scores
-from haloforge.stages.study import Study
 from haloforge.store.layout import STATISTICS
 from haloforge.store.remote import shown
+
+if TYPE_CHECKING:  # they import Ray, which takes seconds
+    from haloforge.stages.references import ReferenceResult
+    from haloforge.stages.rescore import Scores
+    from haloforge.stages.study import Study
 
 # Long, and in results.json.
 _IN_THE_FILE = {"per_problem", "config"}
@@ -55,7 +57,7 @@ def trained_tree(policy: Policy) -> dict[str, Any]:
     return {"model": shown(policy.name), "training": read_info(policy.folder).training}
 
 
-def scores_tree(found: Scores, output: Path) -> dict[str, Any]:
+def scores_tree(found: "Scores", output: Path) -> dict[str, Any]:
     """Outcomes with their share of the scored samples and mean reward. `lost` counts samples that
     infrastructure errors kept from being judged; `at_fault` are problems with wrong tests."""
     counts = {name: n for name, n in found.outcomes.most_common() if name not in UNSCORED}
@@ -78,7 +80,7 @@ def scores_tree(found: Scores, output: Path) -> dict[str, Any]:
 
 
 def proofs_tree(
-    problems: int, proofs: Sequence[ReferenceResult], output: Path | None
+    problems: int, proofs: Sequence["ReferenceResult"], output: Path | None
 ) -> dict[str, Any]:
     """The solutions that fail their problem, whose ids are in `output`, and those not judged."""
     return {
@@ -90,6 +92,6 @@ def proofs_tree(
     }
 
 
-def study_tree(found: Study, results: Path) -> dict[str, Any]:
+def study_tree(found: "Study", results: Path) -> dict[str, Any]:
     """The pooled estimates; `results` is the folder of each seed's own."""
     return {**asdict(found), "results": results}

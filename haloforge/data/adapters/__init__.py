@@ -2,8 +2,6 @@
 
 from typing import Any
 
-from haloforge.data.adapters.adapter import Adapted, Adapter, LeftOut
-from haloforge.data.adapters.answers import CHAT, INSTRUCTIONS
 from haloforge.data.adapters.apps import APPS
 from haloforge.data.adapters.code_contests import CODE_CONTESTS
 from haloforge.data.adapters.codeforces import CODEFORCES_ANSWERS, CODEFORCES_PROBLEMS
@@ -13,8 +11,10 @@ from haloforge.data.adapters.kodcode import KODCODE
 from haloforge.data.adapters.leetcode import LEETCODE
 from haloforge.data.adapters.livecodebench import LIVECODEBENCH
 from haloforge.data.adapters.mbpp import MBPP
-from haloforge.data.adapters.problem import PROBLEMS, VERL
 from haloforge.data.adapters.synthetic_1 import SYNTHETIC_1
+from haloforge.tasks.forms.adapter import Adapted, Adapter, LeftOut
+from haloforge.tasks.forms.answers import CHAT, INSTRUCTIONS
+from haloforge.tasks.forms.problem import PROBLEMS, VERL
 
 ADAPTERS: dict[str, Adapter[Any]] = {
     "apps": APPS,

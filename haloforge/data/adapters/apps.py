@@ -10,29 +10,13 @@ give each answer 10 s instead (`compute_metric.py` in FlagOpen/TACO).
 
 import re
 
-from haloforge.data.adapters.adapter import Adapted, Adapter, Options, shape, unix
 from haloforge.data.adapters.contest import tested, with_solution
-from haloforge.data.adapters.fields import number, text, texts, wrong
 from haloforge.files.rows import Row
 from haloforge.schema import digest
+from haloforge.tasks.forms.adapter import Adapted, Adapter, Options, shape, unix
+from haloforge.tasks.forms.fields import number, text, texts, wrong
+from haloforge.tasks.forms.verl import APPS_PRELUDE as PRELUDE
 
-PRELUDE = """\
-import collections, fractions, heapq, itertools, math, random, sys, time
-from collections import ChainMap, Counter, OrderedDict, defaultdict, deque
-from functools import lru_cache
-from heapq import *
-from itertools import accumulate, combinations, permutations, product
-from math import ceil, cos, exp, fabs, floor, gcd, log, log2, sin, sqrt, tan
-from typing import List, Tuple
-stdin, stdout = sys.stdin, sys.stdout
-class NumPy:
-    def __getattr__(self, name):
-        import numpy
-        return getattr(numpy, name)
-np = NumPy()
-"""
-"""The names that the harness of both sets gives each answer (`testing_util.py`). NumPy is imported
-when it is used, since that takes longer than most answers run."""
 FIELDS = "question solutions input_output difficulty url starter_code"
 LOADED = shape(f"problem_id {FIELDS}")
 LINES = shape(f"id {FIELDS}")

@@ -9,7 +9,9 @@ proto). Language 1 is Python 2, which no toolchain here runs.
 from string import ascii_uppercase
 from typing import Any
 
-from haloforge.data.adapters.adapter import (
+from haloforge.data.adapters.contest import distinct, limits, stdio
+from haloforge.files.rows import Row
+from haloforge.tasks.forms.adapter import (
     Adapted,
     Adapter,
     LanguageOptions,
@@ -20,9 +22,7 @@ from haloforge.data.adapters.adapter import (
     turns,
     unix,
 )
-from haloforge.data.adapters.contest import distinct, limits, stdio
-from haloforge.data.adapters.fields import cases, number, text, texts, unpacked, wrong
-from haloforge.files.rows import Row
+from haloforge.tasks.forms.fields import cases, number, text, texts, unpacked, wrong
 
 CONTEST = shape(
     "name description public_tests private_tests generated_tests solutions",

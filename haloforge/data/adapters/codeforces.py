@@ -9,7 +9,10 @@ configs have tests too); and `open-r1/codeforces`, config `default` (dataset car
 
 from typing import Any, Literal
 
-from haloforge.data.adapters.adapter import (
+from haloforge.data.adapters.contest import checker_script, distinct, limits, stdio
+from haloforge.files.rows import Row
+from haloforge.schema import digest
+from haloforge.tasks.forms.adapter import (
     Adapted,
     Adapter,
     LanguageOptions,
@@ -19,11 +22,8 @@ from haloforge.data.adapters.adapter import (
     shape,
     turns,
 )
-from haloforge.data.adapters.cases import Tests
-from haloforge.data.adapters.contest import checker_script, distinct, limits, stdio
-from haloforge.data.adapters.fields import cases, flag, number, text, texts
-from haloforge.files.rows import Row
-from haloforge.schema import digest
+from haloforge.tasks.forms.cases import Tests
+from haloforge.tasks.forms.fields import cases, flag, number, text, texts
 from haloforge.tasks.problems import asked_in
 from haloforge.verify.extract import extract
 

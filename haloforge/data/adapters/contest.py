@@ -5,10 +5,10 @@ import re
 from itertools import takewhile
 from typing import Any
 
-from haloforge.data.adapters.adapter import Adapted, LeftOut, solved, unix
-from haloforge.data.adapters.cases import Tests
-from haloforge.data.adapters.fields import judge_in, text
 from haloforge.files.rows import Row
+from haloforge.tasks.forms.adapter import Adapted, LeftOut, solved, unix
+from haloforge.tasks.forms.cases import Tests
+from haloforge.tasks.forms.fields import judge_in, text
 from haloforge.tasks.problems import asked_in
 from haloforge.tasks.showing import with_names_shown
 

@@ -5,12 +5,12 @@ Shape: `agentica-org/DeepCoder-Preview-Dataset` on the hub, by the code that tra
 LiveCodeBench; the last names the called function in `metadata`, and has no solutions.
 """
 
-from haloforge.data.adapters.adapter import Adapted, Adapter, Options, shape, unfenced
-from haloforge.data.adapters.apps import PRELUDE
 from haloforge.data.adapters.contest import tested, with_solution
-from haloforge.data.adapters.fields import text, texts, unpacked
 from haloforge.files.rows import Row
 from haloforge.schema import digest
+from haloforge.tasks.forms.adapter import Adapted, Adapter, Options, shape, unfenced
+from haloforge.tasks.forms.fields import text, texts, unpacked
+from haloforge.tasks.forms.verl import APPS_PRELUDE as PRELUDE
 
 PROBLEM = shape(
     "problem tests", "solutions starter_code metadata question ground_truth data_source uid index"

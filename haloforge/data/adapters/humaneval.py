@@ -6,10 +6,10 @@ the hub's API, at revision d32357c), whose `test` compares floats with NumPy; an
 that EvalPlus releases (see `haloforge/tasks/suites/evalplus.py`).
 """
 
-from haloforge.data.adapters.adapter import Adapted, Adapter, Options, no_problem, shape, turns
-from haloforge.data.adapters.fields import text
 from haloforge.data.adapters.numpy_free import without_numpy
 from haloforge.files.rows import Row
+from haloforge.tasks.forms.adapter import Adapted, Adapter, Options, no_problem, shape, turns
+from haloforge.tasks.forms.fields import text
 from haloforge.tasks.suites.evalplus import humaneval_plus
 from haloforge.tasks.suites.humaneval import humaneval
 from haloforge.tasks.suites.protocol import INSTRUCT

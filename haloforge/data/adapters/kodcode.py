@@ -8,10 +8,10 @@ comes in up to three styles, which its id ends with.
 
 import re
 
-from haloforge.data.adapters.adapter import Adapted, Adapter, Options, shape, unfenced
 from haloforge.data.adapters.contest import in_python, tested, with_solution
-from haloforge.data.adapters.fields import text
 from haloforge.files.rows import Row
+from haloforge.tasks.forms.adapter import Adapted, Adapter, Options, shape, unfenced
+from haloforge.tasks.forms.fields import text
 
 QUESTION = shape(
     "question_id question solution test",

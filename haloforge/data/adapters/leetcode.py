@@ -5,9 +5,9 @@ judged as by its `eval_lcd`: after the code in `prompt`, which imports modules, 
 compares lists and trees.
 """
 
-from haloforge.data.adapters.adapter import Adapted, Adapter, Options, shape, turns, unix
-from haloforge.data.adapters.fields import text, texts
 from haloforge.files.rows import Row
+from haloforge.tasks.forms.adapter import Adapted, Adapter, Options, shape, turns, unix
+from haloforge.tasks.forms.fields import text, texts
 
 TASK = shape(
     "task_id prompt completion entry_point test query response",

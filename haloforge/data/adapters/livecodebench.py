@@ -9,11 +9,11 @@ import json
 
 from pydantic import ValidationError
 
-from haloforge.data.adapters.adapter import Adapted, Adapter, LeftOut, Options, shape
-from haloforge.data.adapters.fields import text
 from haloforge.errors import InputError
 from haloforge.files.jsonl import first_fault
 from haloforge.files.rows import Row
+from haloforge.tasks.forms.adapter import Adapted, Adapter, LeftOut, Options, shape
+from haloforge.tasks.forms.fields import text
 from haloforge.tasks.showing import hidden_names
 from haloforge.tasks.suites.livecodebench import livecodebench
 from haloforge.tasks.suites.protocol import INSTRUCT

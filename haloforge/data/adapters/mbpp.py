@@ -9,7 +9,9 @@ EvalPlus releases (see `haloforge/tasks/suites/evalplus.py`); and rows of `task_
 import ast
 from typing import Any
 
-from haloforge.data.adapters.adapter import (
+from haloforge.data.adapters.numpy_free import without_numpy
+from haloforge.files.rows import Row
+from haloforge.tasks.forms.adapter import (
     Adapted,
     Adapter,
     Options,
@@ -19,9 +21,7 @@ from haloforge.data.adapters.adapter import (
     turns,
     unix,
 )
-from haloforge.data.adapters.fields import text, texts, wrong
-from haloforge.data.adapters.numpy_free import without_numpy
-from haloforge.files.rows import Row
+from haloforge.tasks.forms.fields import text, texts, wrong
 from haloforge.tasks.showing import asserts_of, hidden_names, shown_asserts, with_names_shown
 from haloforge.tasks.suites.evalplus import mbpp_plus
 from haloforge.tasks.suites.mbpp import TASK, TEST_IDS

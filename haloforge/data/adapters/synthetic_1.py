@@ -8,7 +8,9 @@ and the language of a problem (`code_test_verifier.py` in PrimeIntellect-ai/gene
 
 from dataclasses import replace
 
-from haloforge.data.adapters.adapter import (
+from haloforge.data.adapters.contest import tested, with_solution
+from haloforge.files.rows import Row
+from haloforge.tasks.forms.adapter import (
     Adapted,
     Adapter,
     LanguageOptions,
@@ -18,9 +20,7 @@ from haloforge.data.adapters.adapter import (
     turns,
     unfenced,
 )
-from haloforge.data.adapters.contest import tested, with_solution
-from haloforge.data.adapters.fields import number, text, unpacked, wrong
-from haloforge.files.rows import Row
+from haloforge.tasks.forms.fields import number, text, unpacked, wrong
 
 PROBLEM = "problem_id source in_source_id task_type prompt gold_standard_solution verification_info"
 ANSWERED = shape(

@@ -7,12 +7,12 @@ from typing import Any, Literal
 from pydantic import BaseModel, Field, ValidationError, model_validator
 
 from haloforge.data.adapters import ADAPTERS, Adapted, LeftOut
-from haloforge.data.adapters.adapter import names_in, no_problem
 from haloforge.errors import InputError
 from haloforge.files.jsonl import first_fault
 from haloforge.files.rows import Row
-from haloforge.files.specs import read_spec, read_text
+from haloforge.files.specs import read_spec, yaml_text
 from haloforge.schema import CODE_JUDGES
+from haloforge.tasks.forms.adapter import names_in, no_problem
 from haloforge.tasks.problems import parse_problem
 from haloforge.tasks.showing import hidden_names
 from haloforge.verify.extract import names_called
@@ -68,6 +68,7 @@ class Entry(BaseModel, extra="forbid", frozen=True):
     trained on by mistake. `about` is what users should know before.
 
     `fields` maps the fields of the adapter to columns; columns that it does not name are ignored.
+    `by_name` does the same for columns that a row may lack.
     """
 
     name: str = Field(pattern="^[a-z0-9_+-]+$")
@@ -83,6 +84,7 @@ class Entry(BaseModel, extra="forbid", frozen=True):
     adapter: str
     options: dict[str, Any] = {}
     fields: dict[str, str] = {}
+    by_name: dict[str, str] = {}
 
     @model_validator(mode="after")
     def _known_adapter(self) -> "Entry":
@@ -152,9 +154,12 @@ class Entry(BaseModel, extra="forbid", frozen=True):
             return Row(row, place)
         for column in self.fields.values():
             if column not in row:
-                there = ", ".join(sorted(row))
-                raise InputError(f"{place}: field '{column}' is missing; there: {there}")
-        return Row({name: row[column] for name, column in self.fields.items()}, place)
+                names = ", ".join(sorted(row))
+                raise InputError(f"{place}: field '{column}' is missing; there: {names}")
+        there = {
+            name: column for name, column in self.by_name.items() if row.get(column) is not None
+        }
+        return Row({name: row[column] for name, column in (there | self.fields).items()}, place)
 
 
 def _checked(fields: dict[str, Any], place: str, strict: bool) -> dict[str, Any] | LeftOut:
@@ -182,7 +187,7 @@ def read_entry(text: str, place: str) -> Entry:
 
 def read_own_entry(path: Path) -> Entry:
     """The entry in a user's own file; a relative `origin.path` is one beside it."""
-    entry = read_entry(read_text(path), str(path))
+    entry = read_entry(yaml_text(path), str(path))
     beside = entry.origin.path
     if beside is None or "://" in beside:
         return entry

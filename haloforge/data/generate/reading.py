@@ -9,8 +9,6 @@ import json
 import re
 from typing import Any, NamedTuple
 
-from haloforge.data.adapters.fields import cases
-from haloforge.data.adapters.problem import showing_problem
 from haloforge.data.generate.answers import CUT_OFF, Answer
 from haloforge.data.generate.slots import Slot
 from haloforge.data.generate.topic import Topic
@@ -18,6 +16,8 @@ from haloforge.errors import InputError
 from haloforge.files.rows import Row
 from haloforge.schema import CODE_JUDGES, UNPARSED, Problem
 from haloforge.tasks.chat import MARKS
+from haloforge.tasks.forms.fields import cases
+from haloforge.tasks.forms.problem import showing_problem
 from haloforge.tasks.normalise import normalise
 from haloforge.tasks.problems import asked_in
 from haloforge.tasks.sft import reference_conversations

@@ -9,11 +9,11 @@ import pyarrow as pa
 import pyarrow.compute as pc
 from pydantic import BaseModel, Field, field_validator, model_validator
 
-from haloforge.data.adapters.adapter import LanguageName
 from haloforge.errors import InputError
-from haloforge.files.specs import OWN, read_spec, read_text
+from haloforge.files.specs import OWN, read_spec, yaml_text
 from haloforge.languages import LANGUAGES
 from haloforge.schema import CODE_JUDGES, digest
+from haloforge.tasks.forms.adapter import LanguageName
 from haloforge.tasks.keys import encodable
 from haloforge.tasks.normalise import without_comments
 
@@ -123,7 +123,7 @@ def topics() -> dict[str, Topic]:
 def find_topic(name: str) -> Topic:
     """The topic of that name, or in that YAML file. Raises InputError."""
     if Path(name).suffix in OWN:
-        return read_spec(read_text(Path(name)), name, Topic, "a topic")
+        return read_spec(yaml_text(Path(name)), name, Topic, "a topic")
     if (topic := topics().get(name)) is None:
         known = ", ".join(topics())
         raise InputError(f"no topic '{name}'; known: {known}, or a YAML file of your own")

@@ -7,20 +7,17 @@ from typing import Any
 
 import numpy as np
 import numpy.typing as npt
-import ray
 from pydantic import ValidationError
 
+from haloforge.data.validate.here import AnySession, Here, judge_here
 from haloforge.data.validate.results import Results
 from haloforge.data.validate.rows import Kind, Reporter
 from haloforge.files.jsonl import first_fault
 from haloforge.files.rows import without_nulls
 from haloforge.files.streams import read_file
-from haloforge.runtime import judging
-from haloforge.runtime.judging import StoredRows, judge_stored
-from haloforge.runtime.session import Session
 from haloforge.schema import CODE_JUDGES, Outcome, Problem
 from haloforge.tasks.conversations import own_form, parse_row
-from haloforge.tasks.problems import parse_problem
+from haloforge.tasks.forms.own import problem_in
 from haloforge.verify.references import reference_settings
 from haloforge.verify.toolchains import language_of
 
@@ -28,7 +25,7 @@ _GOOD = {Outcome.PASSED, Outcome.COMPILED, Outcome.COMPILED_WITH_WARNINGS}
 """The last two are outcomes of problems without tests only."""
 
 
-def judge_references(session: Session, files: Sequence[str], found: Results) -> int:
+def judge_references(session: AnySession, files: Sequence[str], found: Results) -> int:
     """Judges the references of all rows without a fault, stores failures in `found`, and returns
     how many references there were."""
     counts = np.where(found.bad, 0, found.facts["references"]).astype(np.int64)
@@ -36,7 +33,7 @@ def judge_references(session: Session, files: Sequence[str], found: Results) -> 
 
 
 def judge_rows(
-    session: Session, files: Sequence[str], counts: npt.NDArray[np.int64], told: Reporter
+    session: AnySession, files: Sequence[str], counts: npt.NDArray[np.int64], told: Reporter
 ) -> int:
     """Judges the references of the rows of `files` and returns how many there were. `counts` has
     the number of references of each row, 0 to leave it out; `told` is called for each that fails or
@@ -52,7 +49,7 @@ def judge_rows(
 
 
 def judge_each(
-    session: Session,
+    session: AnySession,
     title: str,
     unit: str,
     counts: npt.NDArray[np.int64],
@@ -67,13 +64,22 @@ def judge_each(
     left = counts.copy()
     judged: dict[int, set[str]] = {}  # the samples so far of rows that are not complete
 
-    def rows() -> StoredRows:
-        return partial(samples, _first(left > 0, counts))
+    def verdicts() -> Iterator[tuple[dict[str, Any], dict[str, Any]]]:
+        if isinstance(session, Here):
+            return judge_here(settings, samples(counts > 0))
+        import ray  # takes seconds
+
+        from haloforge.runtime import judging
+
+        def rows() -> judging.StoredRows:
+            return partial(samples, _first(left > 0, counts, judging.PASS_ROWS))
+
+        return judging.judge_stored(
+            session, title, settings, ray.put({}), lambda: int(left.sum()), rows
+        )
 
     with session.report.stage(title, total, unit) as stage:
-        for sample, verdict in judge_stored(
-            session, title, settings, ray.put({}), lambda: int(left.sum()), rows
-        ):
+        for sample, verdict in verdicts():
             row = sample["index"]
             if not left[row] or sample["sample_id"] in judged.get(row, ()):
                 continue
@@ -93,13 +99,15 @@ def problems_in(
         return
     rows = chain.from_iterable(read_file(file) for file in files)
     for number, (place, line) in compress(enumerate(rows), wanted):
-        yield number, parse_problem(without_nulls(own_form(parse_row(line, place), place)), place)
+        yield number, problem_in(without_nulls(own_form(parse_row(line, place), place)), place)
 
 
-def _first(left: npt.NDArray[np.bool_], counts: npt.NDArray[np.int64]) -> npt.NDArray[np.bool_]:
-    """The rows of the next pass: the first of those `left`, with about PASS_ROWS references."""
+def _first(
+    left: npt.NDArray[np.bool_], counts: npt.NDArray[np.int64], most: int
+) -> npt.NDArray[np.bool_]:
+    """The rows of the next pass: the first of those `left`, with about `most` references."""
     rows = np.flatnonzero(left)
-    rows = rows[: max(1, int(np.searchsorted(counts[rows].cumsum(), judging.PASS_ROWS, "right")))]
+    rows = rows[: max(1, int(np.searchsorted(counts[rows].cumsum(), most, "right")))]
     wanted = np.zeros(rows[-1] + 1, np.bool_)
     wanted[rows] = True
     return wanted

@@ -13,6 +13,7 @@ from haloforge.schema import Message, asked_turns
 from haloforge.tasks.chat import MARKS, ROLES, parse_chatml
 from haloforge.tasks.conversations import instructed, is_pair, own_form, parse_row
 from haloforge.tasks.conversations import text as text_in
+from haloforge.tasks.forms.own import problem_in
 from haloforge.tasks.keys import digest64
 from haloforge.tasks.problems import is_answered, parse_problem
 from haloforge.tasks.sft import check_messages
@@ -37,7 +38,10 @@ class Kind(StrEnum):
     EMPTY = "empty", "a turn without text"
     HUGE = "huge", "more tokens than --max-tokens"
     PROBLEM_ID = "problem_id", "the id of an earlier problem, which asks something else"
-    DUPLICATE = "duplicate", "the same as an earlier row (of problems: the same prompt)"
+    DUPLICATE = (
+        "duplicate",
+        "the same as an earlier row (of problems: the same prompt and language)",
+    )
     REFERENCE = "reference", "its reference fails its own tests, or they are at fault"
     CONTAMINATED = "contaminated", "holds a task of a benchmark"
     NEAR_DUPLICATE = "near_duplicate", "very like an earlier row"
@@ -143,7 +147,9 @@ def _conversation(row: dict[str, Any], place: str) -> Checked:
 
 def _problem(row: dict[str, Any], place: str) -> Checked:
     try:
-        problem = parse_problem(without_nulls(row), place)
+        # `problem_in` would drop an answer, which is a fault here.
+        read = parse_problem if is_answered(row.get("messages")) else problem_in
+        problem = read(without_nulls(row), place)
         if problem.messages is not None:
             check_messages(problem.messages, place)
     except InputError as error:
@@ -152,7 +158,7 @@ def _problem(row: dict[str, Any], place: str) -> Checked:
     return Checked(
         faults=_turn_faults(turns, "user"),
         turns=turns,
-        key=key_of(turns, "prefix" if problem.prefix else "turns"),
+        key=key_of(turns, f"{'prefix' if problem.prefix else 'turns'} {problem.language}"),
         asked=True,
         prefix=problem.prefix,
         problem_id=problem.problem_id,

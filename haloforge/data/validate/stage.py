@@ -80,7 +80,9 @@ class Checks:
         facts["file"] = [files[file] for file, _, _ in halves]
         facts["line"] = [int(line.partition(" ")[2]) for _, _, line in halves]
         facts["key"] = [row.key or 0 for row in rows]
-        facts["name"] = [0 if row.problem_id is None else digest64(row.problem_id) for row in rows]
+        facts["name"] = [
+            0 if row.problem_id is None else digest64(row.problem_id, row.language) for row in rows
+        ]
         facts["references"] = [min(row.references, 255) for row in rows]
         self._count_tokens(facts, rows)
         self._compare(facts, rows)

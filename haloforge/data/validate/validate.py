@@ -10,6 +10,7 @@ from haloforge.data.validate.benchmarks import Benchmarks, load_benchmarks
 from haloforge.data.validate.contamination import OVERLAP, index_of
 from haloforge.data.validate.duplicates import SIMILAR
 from haloforge.data.validate.fix import origin_of, outputs_of, write_apart
+from haloforge.data.validate.here import AnySession
 from haloforge.data.validate.references import judge_references
 from haloforge.data.validate.report import Findings, findings
 from haloforge.data.validate.results import Results
@@ -17,10 +18,9 @@ from haloforge.data.validate.rows import Purpose
 from haloforge.data.validate.stage import BATCH, MAX_FILES, Checks
 from haloforge.data.validate.weak import find_weak
 from haloforge.errors import InputError
-from haloforge.files.streams import drain, list_files, read_rows, with_progress
+from haloforge.files.streams import list_files, tables_of, with_progress
 from haloforge.model.bases import BUNDLED
 from haloforge.model.policy import resolve_policy
-from haloforge.runtime.session import Session
 from haloforge.store.outputs import Outputs
 
 _STAGE_CPUS = 0.95  # the rest of a core is for the tasks that read files
@@ -58,7 +58,7 @@ def files_of(locations: Sequence[str]) -> list[str]:
 
 
 def validate(
-    session: Session,
+    session: AnySession,
     files: Sequence[str],
     rules: Rules,
     model: str | None = None,
@@ -83,10 +83,8 @@ def validate(
     checks = Checks(tuple(files), tokenizer, rules.purpose, rules.max_tokens, index, rules.overlap)
     with tempfile.TemporaryDirectory() as folder:
         results = Results(checks.files, Path(folder))
-        checked = read_rows(files).map_batches(
-            checks, batch_size=BATCH, batch_format="pyarrow", num_cpus=_STAGE_CPUS
-        )
-        for _ in with_progress(results.read(drain(checked)), files, "validate", session.report):
+        checked = tables_of(files, checks, batch_size=BATCH, num_cpus=_STAGE_CPUS)
+        for _ in with_progress(results.read(checked), files, "validate", session.report):
             pass
         if not len(results):
             raise InputError(f"{', '.join(files)}: no row there")
@@ -99,5 +97,5 @@ def validate(
         if outputs is not None:
             filters = {k: v for k, v in asdict(rules).items() if k not in ("listed", "strength")}
             filters |= {"model": base.name, "against": list(against)}
-            write_apart(outputs, files, drain(read_rows(files)), results, come_from, filters)
+            write_apart(outputs, files, tables_of(files), results, come_from, filters)
     return report

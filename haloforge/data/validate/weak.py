@@ -8,11 +8,11 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
+from haloforge.data.validate.here import AnySession
 from haloforge.data.validate.probes import Program, mutants, probes
 from haloforge.data.validate.references import judge_each, problems_in
 from haloforge.data.validate.results import Results
 from haloforge.data.validate.rows import Kind
-from haloforge.runtime.session import Session
 from haloforge.schema import UNSCORED, Outcome, Problem
 from haloforge.tasks.visible import all_tests_visible
 
@@ -32,7 +32,7 @@ class Weakness:
 
 
 def find_weak(
-    session: Session, files: Sequence[str], found: Results, judge: bool, strength: bool
+    session: AnySession, files: Sequence[str], found: Results, judge: bool, strength: bool
 ) -> Weakness:
     """Checks the problems without a fault, and stores warnings in `found`. Probes are run only with
     `judge`, and mutants only with `strength`. A custom verifier gets neither, since it may expect

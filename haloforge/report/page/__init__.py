@@ -20,7 +20,7 @@ from haloforge.store.outputs import Outputs, written_as
 REFRESH_SECONDS = 30
 _PLOTS = (
     *(measures.measured, measures.held_out),
-    *(outcomes.outcomes, outcomes.rewards, outcomes.selection),
+    *(outcomes.outcomes, outcomes.benchmark_outcomes, outcomes.rewards, outcomes.selection),
     *(learning.loss, learning.lengths, learning.health),
     *(timeline.activity, timeline.throughput, timeline.over_time),
 )

@@ -156,7 +156,9 @@ def _training(files: Files, name: str, folder: Path) -> Training:
     steps: list[Step] = []
     for row in files.lines(work / layout.METRICS):
         if (loss := number(row.get("loss"))) is not None:
-            rest = [number(row.get(name)) for name in ("lr", "eval_loss", "tokens_per_s")]
+            rest = [
+                number(row.get(name)) for name in ("lr", "eval_loss", "tokens_per_s", "grad_norm")
+            ]
             steps.append(Step(int(number(row.get("step")) or len(steps) + 1), loss, *rest))
     facts = mapping(files.record(folder / INFO_FILE).get("training")) if done else {}
     return Training(name, steps, facts, done)

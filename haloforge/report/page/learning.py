@@ -17,11 +17,11 @@ _QUANTILES = [0.05, 0.25, 0.5, 0.75, 0.95]
 
 
 def loss(run: Run) -> Plot | None:
-    """Loss and learning rate by optimizer step, one training after the other."""
+    """Loss, gradient norm and learning rate by optimizer step, one training after the other."""
     trainings = [training for training in run.trainings if training.steps]
     if not trainings:
         return None
-    chart, (upper, lower) = svg.canvas(svg.WIDE, 4.2, rows=2, ratios=[2.2, 1])
+    chart, (upper, norms, lower) = svg.canvas(svg.WIDE, 5.2, rows=3, ratios=[2.2, 1, 1])
     labels = {"loss": "training loss", "eval_loss": "loss on held-out rows"}
     begin = 0
     for training in trainings:
@@ -32,6 +32,7 @@ def loss(run: Run) -> Plot | None:
         look: Any
         for axes, name, points, look in (
             (upper, "loss", shown, {"color": svg.BLUE, "marker": marker, "lw": 1.2}),
+            (norms, "grad_norm", shown, {"color": svg.GREEN, "marker": marker, "lw": 1.2}),
             (lower, "lr", shown, {"color": svg.ORANGE, "lw": 1.4, "ls": "--"}),
             (upper, "eval_loss", steps, {"color": svg.ORANGE, "marker": "s", "ls": ":", "ms": 4}),
         ):
@@ -43,6 +44,7 @@ def loss(run: Run) -> Plot | None:
         begin = end
     upper.set_xlim(0.5, begin + 0.5)
     svg.styled(upper, y="nats per token")
+    svg.styled(norms, y="gradient norm")
     svg.styled(lower, x="optimizer step, of all trainings", y="learning rate")
     lower.ticklabel_format(axis="y", style="sci", scilimits=(-2, 3))
     svg.whole_numbers(lower, range(1, begin + 1))
@@ -124,6 +126,7 @@ def lengths(run: Run) -> Plot | None:
     )
     means = [counts.mean_tokens or 0.0 for counts in counted.values()]
     axes.plot(range(len(means)), means, color=svg.ORANGE, marker="D", ls="--", label="mean")
+    svg.room_for_bars(axes, len(counted))
     svg.named_ticks(axes, counted, 10)
     svg.styled(axes, y="tokens of an answer")
     svg.legend(chart, axes, 1)

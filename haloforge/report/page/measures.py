@@ -27,8 +27,9 @@ def measured(run: Run) -> Plot | None:
         }
         x, estimates = list(own), list(own.values())
         heights = [100 * each.mean for each in estimates]
-        svg.bars(axes, x, heights, width * 0.92, look[:2], label=name or "model")
-        svg.errors(axes, x, estimates, fmt="none", ecolor=svg.INK, lw=1)
+        # A sparse hatch, so that the interval can be seen.
+        svg.bars(axes, x, heights, width * 0.92, (look[0], look[1][:1]), label=name or "model")
+        svg.errors(axes, x, estimates, fmt="none", ecolor=svg.INK, lw=1.4)
     axes.set_xticks(range(len(measures)), measures)
     svg.styled(axes, y="% of problems' samples", top=102)
     svg.legend(chart, axes, 4)

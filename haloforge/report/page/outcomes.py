@@ -38,8 +38,24 @@ _MOST_REWARDS = 12
 
 
 def outcomes(run: Run) -> Plot | None:
-    """Outcomes of the samples of each cycle and benchmark, in percent."""
-    counted = run.counted
+    """Outcomes of the samples of each cycle, or of each benchmark if there is no cycle."""
+    title = "Outcomes of training samples" if run.cycles else "Outcomes"
+    return _outcomes(of_cycles(run, run.counted), "outcomes", title, not _beside_cycles(run))
+
+
+def benchmark_outcomes(run: Run) -> Plot | None:
+    """Outcomes of the benchmarks of a run with cycles. Their problems are others, so their bars
+    would be no continuation of those of the cycles."""
+    return _outcomes(_beside_cycles(run), "benchmark-outcomes", "Outcomes of benchmark samples")
+
+
+def _beside_cycles(run: Run) -> dict[str, Counts]:
+    return {n: c for n, c in run.counted.items() if run.cycles and not n.startswith("cycle")}
+
+
+def _outcomes(
+    counted: Mapping[str, Counts], key: str, title: str, wide: bool = False
+) -> Plot | None:
     if not counted:
         return None
     counts = counted.values()
@@ -50,7 +66,16 @@ def outcomes(run: Run) -> Plot | None:
     shares = {name: each for name, each in shares.items() if any(each)}
     fills = [_GROUPS[name][1] for name in shares]
     names = list(counted)
-    chart, _ = svg.stacked(svg.WIDE, 3.6, names, shares, fills, 4, y="% of samples", top=100)
+    chart, _ = svg.stacked(
+        svg.WIDE if wide else svg.HALF,
+        3.6,
+        names,
+        shares,
+        fills,
+        4 if wide else 3,
+        y="% of samples",
+        top=100,
+    )
     compiling = [compiled(c) / c.judged if c.judged else None for c in counts]
     passing = [c.outcomes[Outcome.PASSED] / c.judged if c.judged else None for c in counts]
     rates = list(zip(short_names(counted), compiling, passing, strict=True))
@@ -72,7 +97,7 @@ def outcomes(run: Run) -> Plot | None:
         **{kind: [f"{c.outcomes[kind]:,}" for c in counts] for kind in kinds},
     }
     table = svg.by_column("Samples by outcome", columns)
-    return svg.drawn(chart, "outcomes", "Outcomes", finding, table, wide=True)
+    return svg.drawn(chart, key, title, finding, table, wide)
 
 
 def compiled(counts: Counts) -> int:

@@ -35,6 +35,7 @@ class Step:
     lr: float | None
     eval_loss: float | None
     tokens_per_s: float | None
+    grad_norm: float | None = None
 
 
 @dataclass(frozen=True)

@@ -149,6 +149,7 @@ def stacked(
         values = [100 * share for share in each]
         bars(axes, range(len(names)), values, 0.72, fill, bottom=base, label=name)
         base = [low + value for low, value in zip(base, values, strict=True)]
+    room_for_bars(axes, len(names))
     named_ticks(axes, names, 14)
     styled(axes, **labels)
     legend(figure, axes, columns)
@@ -161,6 +162,12 @@ def bars(
     """Bars filled with a colour and a hatch."""
     colour, hatch = fill
     axes.bar(x, heights, width, color=colour, hatch=hatch, edgecolor=HATCH, linewidth=0.5, **more)
+
+
+def room_for_bars(axes: Axes, count: int) -> None:
+    """Keeps one or two bars from filling the whole width."""
+    if count < 3:
+        axes.set_xlim((count - 1) / 2 - 1.5, (count - 1) / 2 + 1.5)
 
 
 def named_ticks(axes: Axes, names: Iterable[str], most: int, **look: Any) -> None:

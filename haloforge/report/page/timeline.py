@@ -138,7 +138,7 @@ def throughput(run: Run) -> Plot | None:
         if measured and measured.seconds:
             programs = sum(c.n for c in result.per_problem.values()) / measured.seconds
             rates[f"benchmark {name}".strip()] = measured.tokens_per_second, programs
-    rates = {name: rate for name, rate in rates.items() if rate[0]}
+    rates = {name: rates[name] for name in (*run.counted, *rates) if rates.get(name, [0])[0]}
     if not rates:
         return None
     tokens, samples = zip(*rates.values(), strict=True)
@@ -150,8 +150,9 @@ def throughput(run: Run) -> Plot | None:
     names = list(rates)
     svg.named_ticks(lower, names, 9, **({"rotation": 30, "ha": "right"} if len(names) > 4 else {}))
     finding = (
-        f"{course(tokens, figure, 1)} tokens/s and {course(samples, figure)} judged programs/s, "
-        f"{names[0]} to {names[-1]}, start of engines left out."
+        f"{course(sorted(filter(None, tokens)), figure, 1)} tokens/s and "
+        f"{course(sorted(each or 0 for each in samples), figure)} judged programs/s, from the "
+        "slowest to the fastest. The start of engines is left out."
     )
     columns = {
         "of": names,

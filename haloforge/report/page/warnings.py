@@ -159,11 +159,20 @@ def _few_steps(run: Run) -> Iterator[str]:
         if training.done
     }
     few = [f"{n} in {name}" for name, n in steps.items() if 0 < n < FEW_STEPS]
-    if few:
+    if few and not _has_gained(run):
         yield (
             f"few optimizer steps, too few to learn much from: {listed(few[:8])}. More samples a "
             "problem, more epochs or a smaller train.batch_size make more."
         )
+
+
+def _has_gained(run: Run) -> bool:
+    """Whether the last model that was measured is clearly better than the first."""
+    for results in (run.results, run.scores):
+        rates = [each.measures["pass@1"] for each in results.values() if "pass@1" in each.measures]
+        if rates and rates[-1].low > rates[0].high:
+            return True
+    return False
 
 
 _KINDS: dict[str, Callable[[Run], Iterable[str]]] = {

@@ -30,7 +30,7 @@ def interval(estimate: Estimate | None) -> str:
     if estimate is None:
         return "not measured"
     mean, low, high = (100 * value for value in (estimate.mean, estimate.low, estimate.high))
-    return f"{mean:.1f}% ({low:.1f} to {high:.1f})"
+    return f"{mean:.1f}% [{low:.1f}, {high:.1f}]"
 
 
 def duration(seconds: float | None) -> str:

@@ -25,13 +25,15 @@ class Adapted:
     """What a row gives: the fields of a `Problem`, and a conversation that ends with an answer.
 
     `split` is the split that the row itself belongs to, if it says so. `names` are the fields that
-    identify its problem, for conversations whose problem has no tests.
+    identify its problem, for conversations whose problem has no tests. `ignored` are unknown
+    columns.
     """
 
     problem: dict[str, Any] | LeftOut
     conversation: list[Message] | LeftOut
     split: str | None = None
     names: dict[str, Any] = field(default_factory=dict)
+    ignored: frozenset[str] = frozenset()
 
 
 def no_problem(reason: str, split: str | None = None) -> Adapted:

@@ -5,16 +5,32 @@ Shape: "Prepare Data for Post-Training" in verl's documentation: turns in `promp
 forms of verl's `prime_code`, SkyRL's `lcb` or Code-R1, which adds a solution in `extra_info`.
 """
 
-from haloforge.data.adapters import apps
-from haloforge.data.adapters.adapter import shape
-from haloforge.data.adapters.fields import text, unpacked, wrong
 from haloforge.files.rows import Row
 from haloforge.tasks.conversations import REWARDS, question_in, read_turns, turns_in
+from haloforge.tasks.forms.adapter import shape
+from haloforge.tasks.forms.fields import text, unpacked, wrong
 
+APPS_PRELUDE = """\
+import collections, fractions, heapq, itertools, math, random, sys, time
+from collections import ChainMap, Counter, OrderedDict, defaultdict, deque
+from functools import lru_cache
+from heapq import *
+from itertools import accumulate, combinations, permutations, product
+from math import ceil, cos, exp, fabs, floor, gcd, log, log2, sin, sqrt, tan
+from typing import List, Tuple
+stdin, stdout = sys.stdin, sys.stdout
+class NumPy:
+    def __getattr__(self, name):
+        import numpy
+        return getattr(numpy, name)
+np = NumPy()
+"""
+"""The names that the harness of APPS and TACO gives each answer (`testing_util.py`). NumPy is
+imported when it is used, since that takes longer than most answers run."""
 PRELUDE = f"""\
 from bisect import *
 from typing import *
-{apps.PRELUDE}import bisect, copy, functools, json, operator, re, string
+{APPS_PRELUDE}import bisect, copy, functools, json, operator, re, string
 sys.setrecursionlimit(600_000)
 """
 """The names and the depth of recursion that `prime_code` gives each answer."""

@@ -4,10 +4,10 @@ import math
 from collections.abc import Callable
 from typing import Any, TypeVar
 
-from haloforge.data.adapters.cases import Tests, cases_in, judge_fields, stdio_tests, unpack
 from haloforge.errors import InputError
 from haloforge.files.rows import Row
 from haloforge.tasks import conversations
+from haloforge.tasks.forms.cases import Tests, cases_in, judge_fields, stdio_tests, unpack
 
 _T = TypeVar("_T")
 

@@ -11,6 +11,7 @@ import json
 import re
 from typing import Any, NamedTuple
 
+from haloforge.files.limits import TOO_DEEP, is_too_deep
 from haloforge.schema import UNPARSED
 from haloforge.tasks.conversations import literal
 
@@ -212,6 +213,8 @@ def unpack(value: Any) -> Any:
                 continue
         else:
             raise ValueError(f"expected JSON, found {value!r:.40}")
+        if is_too_deep(value):
+            raise ValueError(f"JSON that is {TOO_DEEP}")
     return value
 
 
@@ -221,6 +224,8 @@ def _literal(text: str) -> Any:
 
 
 def _case(test: Any, function: str | None) -> Case:
+    if isinstance(test, list) and len(test) == 2 and all(isinstance(half, str) for half in test):
+        return Case(test[0], test[1], function)
     halves = [
         [test[name] for name in names if name in test] if isinstance(test, dict) else []
         for names in (INPUTS, OUTPUTS)

@@ -3,7 +3,11 @@
 import re
 from typing import Any
 
-from haloforge.data.adapters.adapter import (
+from haloforge.files.rows import Row
+from haloforge.schema import Message
+from haloforge.tasks.answered import NoAnswerError, conversation
+from haloforge.tasks.conversations import BESIDE, instructed
+from haloforge.tasks.forms.adapter import (
     Adapted,
     Adapter,
     LanguageOptions,
@@ -13,12 +17,8 @@ from haloforge.data.adapters.adapter import (
     fenced,
     shape,
 )
-from haloforge.data.adapters.fields import number, text, texts
-from haloforge.files.rows import Row
-from haloforge.schema import Message
-from haloforge.tasks.conversations import BESIDE, instructed
-from haloforge.tasks.problems import as_name
-from haloforge.tasks.sft import NoAnswerError, conversation
+from haloforge.tasks.forms.fields import number, text, texts
+from haloforge.tasks.parsing import as_name
 from haloforge.verify.toolchains import language_of
 
 INSTRUCTION = Shape(frozenset({"prompt", "answer"}), BESIDE)

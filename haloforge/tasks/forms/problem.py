@@ -3,7 +3,11 @@
 from contextlib import suppress
 from typing import Any
 
-from haloforge.data.adapters.adapter import (
+from haloforge.errors import InputError
+from haloforge.files.rows import Row, without_nulls
+from haloforge.schema import Message, Problem, digest
+from haloforge.tasks.conversations import REWARDS, read_turns
+from haloforge.tasks.forms.adapter import (
     Adapted,
     Adapter,
     LanguageOptions,
@@ -12,15 +16,11 @@ from haloforge.data.adapters.adapter import (
     fenced,
     unfenced,
 )
-from haloforge.data.adapters.answers import conversation_of
-from haloforge.data.adapters.cases import COLUMNS, is_own
-from haloforge.data.adapters.fields import judge_in, text, unpacked, wrong
-from haloforge.data.adapters.verl import PRELUDE, SHAPES, without_verl
-from haloforge.errors import InputError
-from haloforge.files.rows import Row, without_nulls
-from haloforge.schema import Message, Problem, digest
-from haloforge.tasks.conversations import REWARDS, read_turns
-from haloforge.tasks.problems import is_answered, parse_problem
+from haloforge.tasks.forms.answers import conversation_of
+from haloforge.tasks.forms.cases import COLUMNS, is_own
+from haloforge.tasks.forms.fields import judge_in, text, unpacked, wrong
+from haloforge.tasks.forms.verl import PRELUDE, SHAPES, without_verl
+from haloforge.tasks.parsing import is_answered, parse_problem
 from haloforge.tasks.showing import with_names_shown
 from haloforge.verify.toolchains import language_of
 

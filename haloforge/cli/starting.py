@@ -1,0 +1,43 @@
+"""Starts Ray for a command, if the command needs it, and says so before the slow imports."""
+
+import os
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from typing import TYPE_CHECKING
+
+from haloforge.console.output import to_stderr
+
+if TYPE_CHECKING:
+    from haloforge.config import Settings
+    from haloforge.console.progress import Report
+
+
+def names_cluster(settings: "Settings") -> bool:
+    return bool(settings.ray.address or os.environ.get("RAY_ADDRESS"))
+
+
+def say_starting(settings: "Settings") -> None:
+    """Prints the first line of a command that uses Ray."""
+    to_stderr("Connecting to Ray ..." if names_cluster(settings) else "Starting Ray ...")
+
+
+def needs_ray(settings: "Settings", files: Sequence[str]) -> bool:
+    """Whether Ray should process these files: they are large, or the user names a cluster."""
+    from haloforge.files.streams import is_small
+
+    return names_cluster(settings) or not is_small(files)
+
+
+@contextmanager
+def processing(settings: "Settings", files: Sequence[str]) -> Iterator["Report"]:
+    """Yields the report of a command that reads `files`; Ray is up if they need it."""
+    if not files or not needs_ray(settings, files):
+        from haloforge.console.progress import Report
+
+        yield Report()
+        return
+    say_starting(settings)
+    from haloforge.runtime.session import Session
+
+    with Session(settings) as session:
+        yield session.report

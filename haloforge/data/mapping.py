@@ -1,0 +1,86 @@
+"""The entry for files whose columns the user names with `--map`."""
+
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from typing import Any
+
+from pydantic import ValidationError
+
+from haloforge.console.progress import Report
+from haloforge.data.adapters import ADAPTERS, LeftOut
+from haloforge.data.catalogue.entry import Entry, Origin, Split
+from haloforge.errors import InputError
+from haloforge.files.jsonl import first_fault
+from haloforge.schema import Problem
+from haloforge.tasks.columns import OWN_ID
+from haloforge.tasks.conversations import read_turns
+from haloforge.tasks.parsing import is_answered
+
+_QUESTION = {"prompt", "messages", "prefix"}
+Rows = Sequence[dict[str, Any]]
+
+
+def mapped_entry(location: str, fields: Mapping[str, str], rows: Rows) -> Entry:
+    """An entry with the adapter that has these `fields`. It also reads the columns that are named
+    as fields of a problem, unless one of the first `rows` could then not be converted."""
+    entry = _entry(location, fields, rows)
+    columns = dict.fromkeys(name for row in rows for name in row if name not in fields.values())
+    if fields.get("prompt") == "instruction":
+        columns.pop("input", None)  # it is read with the instruction
+    readable = {name for shape in ADAPTERS[entry.adapter].shapes for name in shape.optional}
+    readable &= Problem.model_fields.keys() - _QUESTION - fields.keys()
+    known = {name: name for name in Problem.model_fields if name in readable and name in columns}
+    if "problem_id" in readable and "problem_id" not in known and OWN_ID in columns:
+        known["problem_id"] = OWN_ID
+    usable = _usable(entry, rows)
+    # First all at once, as some need each other: `judge` and `tests`.
+    for more in (known, *({name: column} for name, column in known.items())):
+        wider = entry.model_copy(update={"by_name": {**entry.by_name, **more}})
+        if not more.items() <= entry.by_name.items() and _usable(wider, rows) >= max(1, usable):
+            entry = wider
+    if unread := [name for name in columns if name not in entry.by_name.values()]:
+        Report().say(f"{location}: not read, as no --map names them: {', '.join(unread)}")
+    return entry
+
+
+def _usable(entry: Entry, rows: Rows) -> int:
+    """How many of `rows` give a problem or a conversation; none if two questions have one id."""
+    count, questions = 0, dict[tuple[Any, Any], Any]()
+    for row in rows:
+        with suppress(InputError):
+            found = entry.adapt(row, "", strict=True)
+            if isinstance(problem := found.problem, LeftOut):
+                count += not isinstance(found.conversation, LeftOut)
+                continue
+            count += 1
+            question = [problem.get(name) for name in sorted(_QUESTION)]
+            name = problem["problem_id"], problem.get("language")
+            if entry.by_name and questions.setdefault(name, question) != question:
+                return 0
+    return count
+
+
+def _entry(location: str, fields: Mapping[str, str], rows: Rows) -> Entry:
+    """It is for SFT first if one of `rows` has an answer."""
+    if fields.keys() & {"answer", "score"}:
+        adapter = "instruction"
+    else:
+        adapter = "chat" if fields.keys() <= {"messages", "text"} else "problem"
+    uses = ["sft"] if adapter != "problem" else ["problems", "sft"]
+    if adapter == "problem" and "messages" in fields:
+        with suppress(InputError):  # which is raised again when the rows are read
+            if any(is_answered(read_turns(row.get(fields["messages"]), location)) for row in rows):
+                uses = ["sft", "problems"]
+    try:
+        return Entry(
+            name="own",
+            origin=Origin(path=location),
+            splits={"rows": Split(used_for="train")},
+            licence="",
+            languages=[],
+            uses=uses,
+            adapter=adapter,
+            fields=dict(fields),
+        )
+    except ValidationError as error:
+        raise InputError(f"--map: {first_fault(error)}") from None

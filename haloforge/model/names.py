@@ -1,0 +1,106 @@
+"""Checks what `--model` names before anything long starts, and finds the model in a run's
+folder."""
+
+import json
+import re
+from contextlib import suppress
+from difflib import get_close_matches
+from pathlib import Path
+
+from haloforge.errors import InputError
+from haloforge.model.bases import BUNDLED, check_name
+from haloforge.model.former import FORMER
+from haloforge.store.layout import FINAL, IDENTITY
+
+_OUTPUTS = ("models", "runs")
+"""The folders that haloforge writes to by default, which own no model on the hub."""
+_CYCLE = re.compile(r"cycle_(\d+)_final")
+_HUB_S = 5.0
+
+
+def model_in(name: str) -> str:
+    """`name`, or the model that the run in this folder has made: that of SFT, RAFT's best or else
+    last cycle, or the last of these in a pipeline."""
+    folder = Path(name).expanduser()
+    if "://" in name or not folder.is_dir() or _is_model(folder):
+        return name
+    for stage in ("", "raft", "sft"):
+        run = folder / stage
+        names = (each.name for each in run.glob("cycle_*_final"))
+        numbers = sorted((int(m[1]) for m in map(_CYCLE.fullmatch, names) if m), reverse=True)
+        for model in (FINAL, *_best(run), *(f"cycle_{number}_final" for number in numbers)):
+            if _is_model(run / model):
+                return str(Path(name, stage, model))
+    return name
+
+
+def _best(run: Path) -> list[str]:
+    with suppress(OSError, ValueError, KeyError, TypeError):
+        return list(filter(None, [json.loads((run / "best.json").read_text())["model"]]))
+    return []
+
+
+def _is_model(folder: Path) -> bool:
+    return any((folder / name).is_file() for name in ("adapter_config.json", "config.json"))
+
+
+def check_model(name: str) -> None:
+    """Raises InputError if `name` is a folder without a model, a mistyped one, or an id that the
+    hub says it does not have."""
+    folder = Path(model_in(name)).expanduser()
+    if name in (BUNDLED, FORMER) or "://" in name:
+        return check_name(name)
+    if folder.is_dir():
+        if _is_model(folder):
+            return None
+        if (folder / IDENTITY).is_file():
+            raise InputError(f"model '{name}': this run has not trained a model")
+        raise InputError(f"model '{name}': no config.json there, so not a model folder")
+    hint = _nearest(folder)
+    try:
+        check_name(name)
+    except InputError as error:
+        raise InputError(f"{error}{hint}") from None
+    if folder.parts[0] in _OUTPUTS:
+        raise InputError(f"model '{name}': no such folder{hint}")
+    if _is_not_on_hub(name):
+        advice = hint or "; check the id, or set HF_TOKEN if the model is private"
+        raise InputError(
+            f"model '{name}': no such folder, and none on the Hugging Face hub{advice}"
+        )
+    return None
+
+
+def _nearest(missing: Path) -> str:
+    """A hint with the existing folder whose path is most like this one; empty if none is."""
+    found = Path()
+    for part in missing.parts:
+        if not (found / part).is_dir():
+            try:
+                names = [each.name for each in found.iterdir() if each.is_dir()]
+            except OSError:
+                return ""
+            if not (near := get_close_matches(part, names, 1)):
+                return ""
+            part = near[0]
+        found /= part
+    return f"; did you mean '{found}'?"
+
+
+def _is_not_on_hub(name: str) -> bool:
+    """Whether the hub says so. Any other failure is left to the download, which explains it."""
+    from httpx2 import HTTPError
+    from huggingface_hub import errors, get_hf_file_metadata, hf_hub_url, try_to_load_from_cache
+
+    model, _, revision = name.partition("@")
+    try:
+        if not try_to_load_from_cache(model, "config.json", revision=revision or None):
+            url = hf_hub_url(model, "config.json", revision=revision or None)
+            get_hf_file_metadata(url, timeout=_HUB_S)
+    except errors.GatedRepoError:
+        return False
+    except (errors.RepositoryNotFoundError, errors.RevisionNotFoundError):
+        return True
+    except (HTTPError, OSError, ValueError):
+        return False
+    return False

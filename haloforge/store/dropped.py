@@ -1,0 +1,59 @@
+"""The rule that kept each sample of a cycle out of training, in `dropped.parquet`.
+
+Samples that were not scored, or whose reward is too low, are not in it: their verdict says why.
+"""
+
+from array import array
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.parquet as pq
+
+from haloforge.store.layout import DROPPED
+from haloforge.store.run import appearing
+
+RULES = {
+    "trivial": "its program is trivial",
+    "cut_off": "it was cut off at rollout.max_tokens",
+    "duplicate": "another sample has the same program, apart from comments and white space",
+    "solved_by_all": "all samples solve its problem (raft.drop_solved_by_all)",
+    "solved_by_none": "no sample solves its problem (raft.drop_solved_by_none)",
+    "not_in_top": "it is not among the best of its problem (raft.keep_top_percent)",
+    "over_cap": "its problem has enough samples (raft.max_per_problem)",
+    "no_advantage": "it has no advantage over the other samples of its problem",
+    "over_max_train_samples": "the training set is full (raft.max_train_samples)",
+}
+
+
+class Dropped:
+    """Collects samples, each by the number of its problem and its index."""
+
+    def __init__(self) -> None:
+        self._problems, self._indices, self._rules = array("i"), array("i"), array("b")
+
+    def add(self, rule: str, problems: Iterable[int], indices: Iterable[int]) -> None:
+        self._problems.extend(problems)
+        self._indices.extend(indices)
+        self._rules.extend([list(RULES).index(rule)] * (len(self._indices) - len(self._rules)))
+
+    def write(self, folder: Path, problem_ids: Sequence[str]) -> None:
+        def named(codes: "array[int]", names: Sequence[str]) -> pa.Array:
+            return pa.DictionaryArray.from_arrays(np.asarray(codes), pa.array(names, pa.string()))
+
+        columns = {
+            "problem_id": named(self._problems, problem_ids),
+            "index": np.asarray(self._indices),
+            "rule": named(self._rules, list(RULES)),
+        }
+        with appearing(folder / DROPPED) as file:
+            pq.write_table(pa.table(columns), file, compression="zstd")
+
+
+def rule_of(folder: Path, problem_id: str, index: int) -> str | None:
+    """The rule that dropped a sample of the cycle in `folder`, or None if the file does not have
+    it. Raises OSError or ArrowException if there is no readable file."""
+    wanted = [("problem_id", "=", problem_id), ("index", "=", index)]
+    rules = pq.read_table(folder / DROPPED, columns=["rule"], filters=wanted)["rule"]
+    return next(iter(rules.to_pylist()), None)

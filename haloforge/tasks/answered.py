@@ -1,0 +1,49 @@
+"""Conversations that end with an answer: those in rows, and those made from references."""
+
+from collections.abc import Iterable
+from typing import Any
+
+from haloforge.errors import InputError
+from haloforge.schema import Message, Problem
+from haloforge.tasks.asking import in_language
+from haloforge.tasks.conversations import TOOL, all_turns, read_turns
+
+
+class NoAnswerError(InputError):
+    """A valid conversation without an answer to train on."""
+
+
+def conversation(row: dict[str, Any], place: str) -> list[Message]:
+    """The turns of one SFT row (see `all_turns`) up to its last answer. Raises InputError that
+    names `place`, NoAnswerError where there is none."""
+    turns = all_turns(row, place)
+    if any(turn["role"] == TOOL for turn in turns):
+        raise NoAnswerError(f"{place}: it has turns of tools")
+    while turns and turns[-1]["role"] != "assistant":
+        turns = turns[:-1]
+    if not turns:
+        raise NoAnswerError(f"{place}: no turn is the assistant's, so there is no answer")
+    if not any(turn["role"] == "user" for turn in turns):
+        raise InputError(f"{place}: no turn is the user's, so there is no question")
+    return turns
+
+
+def check_messages(messages: Any, place: str) -> None:
+    """Raises InputError that names `place` for invalid turns."""
+    if TOOL in [turn["role"] for turn in read_turns(messages, place)]:
+        raise InputError(
+            f"{place}: field 'messages': turns of tools are not learnt; `data prepare` leaves such "
+            "rows out"
+        )
+
+
+def reference_conversations(problems: Iterable[Problem], language: str) -> list[list[Message]]:
+    """The problems with a reference in `language`, each with that as its answer."""
+    return [
+        [
+            *in_language(problem, language).turns(),
+            {"role": "assistant", "content": f"```{language}\n{reference.strip()}\n```"},
+        ]
+        for problem in problems
+        if (reference := problem.reference.get(language)) is not None
+    ]

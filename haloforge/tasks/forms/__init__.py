@@ -1,0 +1,2 @@
+"""Converts rows of users' own files, in the forms that other tools use, to problems and
+conversations."""

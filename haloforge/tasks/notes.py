@@ -1,0 +1,51 @@
+"""Tells the user what was not read of a file: columns that are ignored, rows that are left out."""
+
+from collections import Counter
+from collections.abc import Iterable
+from functools import lru_cache
+
+from haloforge.console.names import plural
+from haloforge.console.progress import Report
+from haloforge.errors import InputError
+
+_NAMED = 12
+
+
+class Notes:
+    """What is not read of the file `source`."""
+
+    def __init__(self, source: str) -> None:
+        self.ignored: set[str] = set()
+        self._source = source
+        self._counts = Counter[str]()
+        self._first: dict[str, str] = {}
+
+    def leave_out(self, place: str, reason: str) -> None:
+        self._counts[reason] += 1
+        self._first.setdefault(reason, place.rpartition(", ")[2])
+
+    def tell(self, kept: int) -> None:
+        """Prints a line on columns and one on rows, if needed. Raises InputError if no row is
+        `kept`."""
+        reasons = "; ".join(
+            f"{count} because {reason} ({'first in ' * (count > 1)}{self._first[reason]})"
+            for reason, count in self._counts.most_common(_NAMED)
+        )
+        if not kept:
+            raise InputError(f"{self._source}: no row can be used: {reasons}")
+        if self.ignored:
+            say_once(ignored_line(self._source, self.ignored))
+        if lost := self._counts.total():
+            say_once(f"{self._source}: left out {lost} of {plural(kept + lost, 'row')}: {reasons}")
+
+
+def ignored_line(source: str, columns: Iterable[str]) -> str:
+    names = sorted(columns)
+    more = f" and {len(names) - _NAMED} more" if len(names) > _NAMED else ""
+    return f"{source}: ignored columns: {', '.join(name[:40] for name in names[:_NAMED])}{more}"
+
+
+@lru_cache(maxsize=32)  # the checks before a run and its stages read the same file
+def say_once(line: str) -> None:
+    """Prints `line`, unless this process has just printed it."""
+    Report().say(line)

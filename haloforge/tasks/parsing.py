@@ -1,0 +1,134 @@
+"""Parses a row with haloforge's own fields as a problem."""
+
+import json
+from typing import Any
+
+from pydantic import ValidationError
+
+from haloforge.errors import InputError
+from haloforge.files.jsonl import first_fault
+from haloforge.schema import Problem, digest
+from haloforge.tasks.chat import ROLES, parse_chatml
+from haloforge.tasks.columns import may_hold_tests
+from haloforge.tasks.conversations import TOOL, read_turns, turns_in, unpacked
+from haloforge.tasks.showing import with_names_shown
+from haloforge.verify.toolchains import language_of
+
+
+def own_problem(row: dict[str, Any], place: str) -> Problem:
+    """The problem in a row, or the one that a conversation answers. Raises InputError."""
+    row = _with_roles(row, place)
+    answered = is_answered(row.get("messages"))
+    held = (name for name, value in row.items() if value and isinstance(value, str | list | dict))
+    unread = (answered or "text" in row) and not row.keys() & {"tests", "test_code"}
+    if unread and (lost := next(filter(may_hold_tests, held), None)):
+        raise InputError(f"{place}: field '{lost}': tests, in another form than 'tests' has")
+    return parse_problem(_unanswered(row, place) if answered else row, place)
+
+
+def _with_roles(row: dict[str, Any], place: str) -> dict[str, Any]:
+    """`row` with its turns in `messages`, whatever the names of their roles."""
+    name = "messages" if "messages" in row else "prompt"
+    turns = (unpacked if name == "messages" else turns_in)(row.get(name))
+    if not isinstance(turns, list):
+        return row
+    if name == "messages" and all(map(_is_plain, turns)):
+        return {**row, name: turns}
+    others = {column: row[column] for column in row if column != name}
+    return {**others, "messages": read_turns(turns, place, name)}
+
+
+def _is_plain(turn: Any) -> bool:
+    """Whether a turn has nothing but texts, and one of our roles."""
+    texts = isinstance(turn, dict) and all(isinstance(value, str) for value in turn.values())
+    return texts and turn.get("role") in (*ROLES, TOOL)
+
+
+def parse_problem(row: dict[str, Any], place: str) -> Problem:
+    """The problem in a row. By default its id is a digest, and tests decide its judge. Raises
+    InputError that names `place` and the field."""
+    for name, value in row.items():
+        try:
+            json.dumps(value, ensure_ascii=False, default=str).encode()
+        except UnicodeEncodeError:
+            raise InputError(f"{place}: field '{name}': half a surrogate pair, no text") from None
+    row = _with_types(row, place)
+    if "text" in row:
+        row = _unanswered(row, place)
+    if not row.keys() & {"prompt", "messages", "prefix"}:
+        raise InputError(f"{place}: field 'prompt' is missing (or 'messages', or ChatML in 'text')")
+    if row.get("tests"):
+        row = {"judge": "stdio", **row}
+    elif row.get("test_code"):
+        row = {"judge": "function", **row}
+    if "problem_id" not in row:
+        prefix = [row["prefix"]] if "prefix" in row else []
+        row = {**row, "problem_id": digest(row.get("prompt"), row.get("messages"), *prefix)}
+    try:
+        return Problem.model_validate(row)
+    except ValidationError as error:
+        raise InputError(f"{place}: {first_fault(error)}") from None
+
+
+def _with_types(row: dict[str, Any], place: str) -> dict[str, Any]:
+    """`row` with text for ids and labels, haloforge's names of languages, and parsed JSON where a
+    table has it as text."""
+    typed = row | {name: as_name(row[name]) for name in _NAMES & row.keys()}
+    typed = {name: typed[name] for name in row if name not in _NAMES or typed[name] is not None}
+    for name in _UNPACKED & row.keys():
+        if isinstance(row[name], str):
+            try:
+                typed[name] = json.loads(row[name])
+            except (RecursionError, ValueError):
+                spoken = row.get("language") or ("python" if row.get("test_code") else None)
+                bare = not row[name].lstrip().startswith("```")
+                if name in _BY_LANGUAGE and isinstance(spoken, str) and bare:
+                    typed[name] = {spoken: row[name]}  # it is code
+                    continue
+                raise InputError(
+                    f"{place}: field '{name}': expected JSON, found {row[name]!r:.40}"
+                ) from None
+    for name in _BY_LANGUAGE & row.keys():
+        if isinstance(codes := typed[name], dict):
+            typed[name] = {language_of(str(key)) or key: code for key, code in codes.items()}
+    if isinstance(language := row.get("language"), str):
+        typed["language"] = language_of(language) or language
+    return typed
+
+
+_NAMES = {"problem_id", "group", "difficulty", "date"}
+_BY_LANGUAGE = {"starter_code", "reference"}
+_UNPACKED = {"messages", "stop", "tests", "limits", "tags", *_BY_LANGUAGE}
+"""Fields with values that are neither text nor numbers."""
+
+
+def is_answered(messages: Any) -> bool:
+    """Whether these are turns, and the last one is the assistant's."""
+    last = messages[-1] if isinstance(messages, list) and messages else None
+    return isinstance(last, dict) and last.get("role") == "assistant"
+
+
+def _unanswered(row: dict[str, Any], place: str) -> dict[str, Any]:
+    """The problem in an SFT row: its conversation without the last answer. `messages` come before
+    `text`, which may be in another template than ChatML."""
+    try:
+        messages = row.get("messages") or parse_chatml(row["text"])
+    except (TypeError, ValueError) as error:
+        raise InputError(f"{place}: field 'text': {error}") from None
+    if is_answered(messages):
+        messages = messages[:-1]
+    fields = {key: value for key, value in row.items() if key in Problem.model_fields}
+    if row.get("system_prompt") and not fields.get("system"):
+        fields["system"] = row["system_prompt"]
+    try:
+        return with_names_shown({**fields, "messages": messages})
+    except ValueError as error:
+        raise InputError(f"{place}: field 'test_code': {error}") from None
+
+
+def as_name(value: Any) -> Any:
+    """An id or label as text; some data sets have numbers, which pandas saves as 12.0 or NaN in a
+    column with empty cells."""
+    if isinstance(value, float):
+        return None if value != value else f"{value:.0f}" if value.is_integer() else str(value)
+    return str(value) if isinstance(value, int) and not isinstance(value, bool) else value

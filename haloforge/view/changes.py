@@ -1,0 +1,75 @@
+"""Compares two folders of samples by problem: which were solved before, and which after."""
+
+from typing import NamedTuple
+
+import numpy as np
+
+from haloforge.errors import InputError
+from haloforge.schema import UNSCORED, Outcome
+from haloforge.view.index import Table
+from haloforge.view.sources import EVALUATION, Source
+
+CHANGES = {
+    "lost": "solved before, not after",
+    "gained": "solved after, not before",
+    "both": "solved before and after",
+    "neither": "never solved",
+}
+_RIGHT = (Outcome.PASSED, Outcome.COMPILED, Outcome.COMPILED_WITH_WARNINGS)
+_STAGES = ("benchmark/base", "benchmark/sft", "benchmark/raft")
+
+
+class Change(NamedTuple):
+    """A problem, with the numbers of its right and its judged samples before and after."""
+
+    problem: str
+    before: tuple[int, int]
+    after: tuple[int, int]
+
+    @property
+    def kind(self) -> str:
+        if self.before[0]:
+            return "both" if self.after[0] else "lost"
+        return "gained" if self.after[0] else "neither"
+
+
+def compared(table: Table, before: str | None, after: str | None) -> tuple[Source, Source]:
+    """The sources with these keys. The defaults are the first and the last benchmark, or else
+    evaluation, or else cycle. Raises InputError for an unknown key, and if there are no samples."""
+    by_key = {source.key: source for source in table.sources}
+    if not by_key:
+        raise InputError("this run has no samples yet")
+    groups = (
+        [by_key[key] for key in _STAGES if key in by_key],
+        [each for each in table.sources if each.cycle is None],
+        [each for each in table.sources if each.kind.endswith(EVALUATION)],
+        [each for each in table.sources if each.is_cycle and each.first == each.folder],
+    )
+    usual = next((group for group in groups if len(group) > 1), table.sources[:1])
+    for key in filter(None, (before, after)):
+        if key not in by_key:
+            raise InputError(f"no samples '{key}' in this run; there: {', '.join(by_key)}")
+    return by_key[before] if before else usual[0], by_key[after] if after else usual[-1]
+
+
+def changes(table: Table, before: Source, after: Source) -> list[Change]:
+    """The problems with judged samples in both sources: lost ones first, then gained ones."""
+    names, outcomes = list(table.dictionary["problem_id"].all), table.dictionary["outcome"]
+    columns = table.columns
+    right = np.isin(columns["outcome"], [outcomes.known(each) for each in _RIGHT])
+    judged = ~np.isin(columns["outcome"], [outcomes.known(each) for each in UNSCORED])
+
+    def counts(source: Source) -> list[tuple[int, int]]:
+        own = columns["source"] == table.sources.index(source)
+        sums = (
+            np.bincount(columns["problem_id"][own & mask], minlength=len(names)).tolist()
+            for mask in (right, judged)
+        )
+        return list(zip(*sums, strict=True))
+
+    found = map(Change, names, counts(before), counts(after))
+    order = list(CHANGES)
+    return sorted(
+        (each for each in found if each.before[1] and each.after[1]),
+        key=lambda each: (order.index(each.kind), each.problem),
+    )

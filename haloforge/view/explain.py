@@ -1,0 +1,67 @@
+"""Explains a sample: the test that it failed, and why it was not trained on."""
+
+import ast
+import re
+from typing import NamedTuple
+
+import pyarrow as pa
+
+from haloforge.schema import UNPARSED, UNSCORED, Outcome
+from haloforge.store.dropped import RULES, rule_of
+from haloforge.view.prompts import Problems
+from haloforge.view.rows import Whole
+
+_FAILURE = re.compile(r"test ([1-9]\d{0,8}): (.*)")
+_PRINTED = re.compile(r"printed (['\"].*['\"])(\.\.\.)?")
+_RIGHT = (Outcome.PASSED, Outcome.COMPILED, Outcome.COMPILED_WITH_WARNINGS)
+_TOO_LOW = "its reward is below raft.reward_threshold"
+
+
+class FailedTest(NamedTuple):
+    """The test that decided a verdict. `actual` is the beginning of the output, or how the program
+    failed."""
+
+    number: int
+    input: str
+    expected: str
+    actual: str
+
+
+def failed_test(problems: Problems, whole: Whole) -> FailedTest | None:
+    """The test of standard input that the sample failed, if there is one and it is available."""
+    failure = _FAILURE.match(whole.verdict["diagnostics"])
+    if failure is None or not whole.verdict["compiled"]:
+        return None
+    test = problems.test(whole.source, whole.sample["problem_id"], int(failure[1]))
+    if test is None:
+        return None
+    return FailedTest(int(failure[1]), test.stdin, test.stdout, _actual(failure[2]))
+
+
+def _actual(reason: str) -> str:
+    if printed := _PRINTED.fullmatch(reason):
+        try:
+            return str(ast.literal_eval(printed[1])) + (printed[2] or "")
+        except UNPARSED:
+            pass
+    return f"({reason})"
+
+
+def why_not_trained(whole: Whole) -> str | None:
+    """Why the sample's own cycle did not train on it; None if it did."""
+    source, outcome = whole.source, whole.verdict["outcome"]
+    if whole.rank is not None:
+        return None
+    if not source.is_cycle:
+        return "samples of benchmarks are never trained on"
+    if not whole.selected_from:
+        return "its cycle has not selected its samples yet"
+    if outcome in UNSCORED:
+        return "it could not be judged"
+    try:
+        rule = rule_of(source.first, whole.sample["problem_id"], whole.sample["index"])
+    except (OSError, pa.ArrowException):
+        return (
+            "the run has no record of the rule that dropped it" if outcome in _RIGHT else _TOO_LOW
+        )
+    return RULES.get(rule, rule) if rule else _TOO_LOW
