@@ -98,8 +98,9 @@ def own_form(row: dict[str, Any], place: str) -> dict[str, Any]:
 
 def unread_columns(row: Mapping[str, Any]) -> set[str]:
     """The columns of an answered row that nothing reads."""
-    known = (*_CONVERSATIONS, *_QUESTIONS, *_ANSWERS, *SYSTEM, *BESIDE, "context", "text", OWN_ID)
-    return row.keys() - known - Problem.model_fields.keys()
+    known = (*_CONVERSATIONS, *_QUESTIONS, *_ANSWERS, *SYSTEM, *BESIDE, "context", "text")
+    has_turns = bool(row.keys() & {*_CONVERSATIONS, "text"})  # such a row's id is its digest
+    return row.keys() - known - Problem.model_fields.keys() - (set() if has_turns else {OWN_ID})
 
 
 def as_pair(row: dict[str, Any], place: str) -> dict[str, Any]:

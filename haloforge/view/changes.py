@@ -7,7 +7,7 @@ import numpy as np
 from haloforge.errors import InputError
 from haloforge.schema import UNSCORED, Outcome
 from haloforge.view.index import Table
-from haloforge.view.sources import EVALUATION, Source
+from haloforge.view.sources import EVALUATION, Source, natural
 
 CHANGES = {
     "lost": "solved before, not after",
@@ -71,5 +71,5 @@ def changes(table: Table, before: Source, after: Source) -> list[Change]:
     order = list(CHANGES)
     return sorted(
         (each for each in found if each.before[1] and each.after[1]),
-        key=lambda each: (order.index(each.kind), each.problem),
+        key=lambda each: (order.index(each.kind), natural(each.problem)),
     )

@@ -6,6 +6,7 @@ import re
 import pytest
 from click.testing import CliRunner
 
+import haloforge
 from haloforge.cli.main import cli
 from haloforge.schema import Problem
 from haloforge.store.layout import DROPPED
@@ -90,3 +91,16 @@ def test_problems_are_compared_from_the_base_to_the_last_model(tmp_path):
 
     assert rows() == [("a", "lost"), ("b", "gained"), ("c", "both"), ("d", "neither")]
     assert rows(before="benchmark/sft", change="lost") == [("a", "lost"), ("d", "lost")]
+
+
+@pytest.mark.parametrize(
+    ("result", "shown"),
+    [
+        ("a - b", "-1"),
+        ("{'a': [None, (1.5, b'x')]}", "{'a': [None, (1.5, b'x')]}"),
+        ("[10**9999, object()] + [0] * 99", "[..., ..., 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, ...]"),
+    ],
+)
+def test_a_failed_assert_shows_what_was_returned(result, shown):
+    verdict = haloforge.verify(f"def add(a, b): return {result}", test_code="assert add(1, 2) == 3")
+    assert verdict.diagnostics.endswith(f"assert add(1, 2) == 3); the last call returned {shown}")

@@ -9,6 +9,9 @@ from haloforge.report.page.run import Run
 from haloforge.report.page.svg import Plot, Table
 from haloforge.report.page.words import interval, percent
 
+_SPARSE = ("", "/", "\\", ".", "x", "o")
+"""Hatches that neither hide an interval nor look like one."""
+
 
 def measured(run: Run) -> Plot | None:
     """Each model's measures with their intervals, in percent."""
@@ -27,8 +30,8 @@ def measured(run: Run) -> Plot | None:
         }
         x, estimates = list(own), list(own.values())
         heights = [100 * each.mean for each in estimates]
-        # A sparse hatch, so that the interval can be seen.
-        svg.bars(axes, x, heights, width * 0.92, (look[0], look[1][:1]), label=name or "model")
+        fill = look[0], _SPARSE[number % len(_SPARSE)]
+        svg.bars(axes, x, heights, width * 0.92, fill, label=name or "model")
         svg.errors(axes, x, estimates, fmt="none", ecolor=svg.INK, lw=1.4)
     axes.set_xticks(range(len(measures)), measures)
     svg.styled(axes, y="% of problems' samples", top=102)

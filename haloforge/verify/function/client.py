@@ -71,6 +71,7 @@ class Client:
         self.free_s = self.late_s = 0
         self.named: dict[int, str] = {}  # handles that the tests read from the module, by number
         self.failed: BaseException | None = None  # an assertion in a function that it called
+        self.returned: Any = MISSING  # by the last call of this test
         self.lost: SolutionLost | None = None
         self.unsupported = ""  # what this test has tried that two sandboxes do not allow
         self.patches: Patches | None = None
@@ -80,7 +81,9 @@ class Client:
         """The result of a call. Arguments that it changed in place are changed here too."""
         self.answered, self.free_s, self.late_s = True, 0, 0
         self.use()
+        self.returned = MISSING
         result = self.ask("call", target, args, *([kwargs.items()] if kwargs else []))
+        self.returned = MISSING if isinstance(result, Handle) else result
         self.credit(result, self.named.get(part(target, NUMBER), ""))
         return result
 

@@ -17,16 +17,19 @@ import re
 import resource
 import signal
 import sys
+from itertools import islice
 from typing import Any, NoReturn
 
-from haloforge.verify.function.client import Client, Solution, SolutionLost
+from haloforge.verify.function.client import MISSING, Client, Solution, SolutionLost
 from haloforge.verify.function.forms import run_script, run_tests
 from haloforge.verify.function.patches import module_named
 from haloforge.verify.function.reading import GIVEN, PYTEST, TESTS, free_names, lines_of
 from haloforge.verify.function.references import UnsupportedError, is_remote
 
 REQUESTS, REPLIES = 3, 4
-REASON = 500  # characters
+REASON, SHOWN = 500, 200  # characters
+ITEMS, LEVELS = 12, 3  # of a result that is shown
+BRACKETS = {list: "[]", tuple: "()", set: "{}", dict: "{}"}
 
 
 class BrokenTestsError(Exception):
@@ -91,6 +94,7 @@ class Tester:
         """Reports how a test ended. Raises BrokenTestsError if the tests are at fault."""
         self.recorded += 1
         unsupported, self.client.unsupported = self.client.unsupported, ""
+        returned, self.client.returned = self.client.returned, MISSING
         if self.client.lost:
             self.record_crash(name, self.client.lost)
         elif error is None:
@@ -98,7 +102,10 @@ class Tester:
         elif unsupported:
             self.report(test=name, outcome="problem_error", reason=unsupported)
         elif outcome := self.outcome(error):
-            self.report(test=name, outcome=outcome, reason=reason_of(error))
+            reason = reason_of(error)
+            if outcome == "wrong_answer" and returned is not MISSING:
+                reason += f"; the last call returned {shown(returned)[:SHOWN]}"
+            self.report(test=name, outcome=outcome, reason=reason)
         else:
             self.refuse(name, error)
 
@@ -142,6 +149,23 @@ class Tester:
             except BaseException as error:
                 self.record_crash("end", error)
         self.report(end=True, answered=self.client.answered, alive=self.client.lost is None)
+
+
+def shown(value: Any, levels: int = LEVELS) -> str:
+    """The beginning of a result as text. `repr` might run code of the solution, or take long."""
+    kind = type(value)
+    if kind in (str, bytes):
+        return repr(value[:SHOWN])
+    if kind in (type(None), bool, float) or (kind is int and value.bit_length() < 3 * SHOWN):
+        return repr(value)
+    if kind not in BRACKETS or not levels:
+        return "..."
+    if kind is dict:
+        pairs = islice(value.items(), ITEMS)
+        parts = [f"{shown(key, levels - 1)}: {shown(each, levels - 1)}" for key, each in pairs]
+    else:
+        parts = [shown(each, levels - 1) for each in islice(value, ITEMS)]
+    return ", ".join(parts + ["..."] * (len(value) > ITEMS)).join(BRACKETS[kind])
 
 
 def crash_outcome(error: BaseException) -> str:
