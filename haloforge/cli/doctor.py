@@ -6,7 +6,7 @@ from typing import Any
 import click
 
 from haloforge.cli.options import setting, settings_of, settings_options
-from haloforge.console.output import json_option, show, to_stderr
+from haloforge.console.output import json_option, show
 
 
 @click.command("doctor")
@@ -32,7 +32,8 @@ def doctor_command(run: bool, parts: tuple[str, ...], as_json: bool, **options: 
     "advice"}]}, where a status is ok, warning or fault.
     """
     settings = settings_of(**options)
-    to_stderr("Checking this machine ...")
+    if not as_json:
+        click.echo("Checking this machine ...")
     from rich.console import Console
 
     from haloforge.cli.render.findings import print_findings

@@ -6,7 +6,7 @@ from typing import Any
 import click
 
 from haloforge.cli.options import LOCAL, given_options, model_option, settings_of
-from haloforge.console.output import json_option, show, to_stderr
+from haloforge.console.output import json_option, show
 
 
 @click.command("plan")
@@ -26,7 +26,8 @@ def plan_command(measured: Path | None, as_json: bool, **options: Any) -> None:
     3 where it does not fit.
     """
     settings = settings_of(**options)
-    to_stderr("Planning ...")
+    if not as_json:
+        click.echo("Planning ...")  # not on standard error, where a refusal is the only line
     from haloforge.plan.fit import plan
     from haloforge.plan.table import plan_json, plan_text
 

@@ -4,6 +4,7 @@ import hashlib
 import json
 import re
 import sys
+from contextlib import nullcontext
 from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
@@ -121,6 +122,7 @@ def _from_hub(name: str) -> Base:
     from httpx2 import HTTPError
     from huggingface_hub import snapshot_download, try_to_load_from_cache
     from huggingface_hub.errors import GatedRepoError, HFValidationError
+    from huggingface_hub.utils.tqdm import disable_progress_bars
 
     model, _, revision = name.partition("@")
     fetch = partial(snapshot_download, model, revision=revision or None)
@@ -131,7 +133,8 @@ def _from_hub(name: str) -> Base:
             if not sys.stderr.isatty():  # a terminal has a progress bar
                 print(f"Fetching {model} from the Hugging Face hub ...", file=sys.stderr)
             _check_architecture(Path(fetch(allow_patterns=["config.json"])), name)
-        path = Path(fetch(allow_patterns=_PATTERNS, ignore_patterns=_OTHER_FORMS))
+        with disable_progress_bars() if here else nullcontext():
+            path = Path(fetch(allow_patterns=_PATTERNS, ignore_patterns=_OTHER_FORMS))
         if not any(path.glob("*.safetensors")):
             older = [*_PATTERNS, "pytorch_model*.bin*"]
             fetch(allow_patterns=older, ignore_patterns=_OTHER_FORMS)

@@ -122,6 +122,7 @@ def correct_card(folder: Path) -> None:
 
 def add_results(folder: Path, title: str, measures: Mapping[str, str]) -> None:
     """Writes the measures of a benchmark to the model card in `folder`."""
+    correct_card(folder)
     path = folder / "README.md"
     head, mark, rest = path.read_text().partition(_RESULTS)
     if not mark:  # the user has rewritten the card

@@ -28,7 +28,7 @@ def halo_forge(*arguments, cwd):
     [
         ("sft train --data none.jsonl", 2, "none.jsonl: no such file"),
         ("sft train --data empty.jsonl", 2, "empty.jsonl: the file is empty"),
-        ("sft train --data good.jsonl", 2, "good.jsonl, line 1: no turn is the assistant's"),
+        ("sft train --data good.jsonl", 2, "good.jsonl: no row can be used"),
         ("raft train --prompts torn.jsonl", 2, "torn.jsonl, line 2: not valid JSON"),
         ("raft train --verifier gc", 2, "unknown verifier 'gc'; did you mean 'gcc'"),
         ("raft train --keep-top-percent 500", 2, "raft.keep_top_percent"),

@@ -6,24 +6,24 @@ from haloforge.files import streams
 from tests.runs import jsonl
 
 COMMANDS = {
-    "prepare": ("prepare", "--dataset", "rows.jsonl", "--output", "OUT/train.jsonl"),
-    "split": ("split", "rows.jsonl", "--output", "OUT"),
-    "prompts": ("prompts", "rows.jsonl", "--output", "OUT/prompts.jsonl"),
-    "validate": ("validate", "rows.jsonl", "--no-references", "--fix", "OUT/good.jsonl"),
+    "prepare": ("prepare", "--dataset", "IN", "--output", "OUT/train.jsonl"),
+    "split": ("split", "IN", "--output", "OUT"),
+    "prompts": ("prompts", "IN", "--output", "OUT/prompts.jsonl"),
+    "validate": ("validate", "IN", "--no-references", "--fix", "OUT/good.jsonl"),
 }
 
 
 @pytest.mark.parametrize("name", COMMANDS)
 def test_the_rows_are_the_same(name, tmp_path, monkeypatch, local_ray, here):
-    monkeypatch.chdir(tmp_path)
     rows = [
         {"id": n, "prompt": f"Print {n % 1100} in C++.", "tests": [["", str(n)]]}
         for n in range(1200)
     ]
-    jsonl(tmp_path / "rows.jsonl", rows)
+    source = str(jsonl(tmp_path / "rows.jsonl", rows))
 
     def written(folder):
-        here("data", *(word.replace("OUT", folder) for word in COMMANDS[name]))
+        words = (word.replace("OUT", str(tmp_path / folder)) for word in COMMANDS[name])
+        here("data", *(source if word == "IN" else word for word in words))
         return {path.name: path.read_text() for path in (tmp_path / folder).glob("*.jsonl")}
 
     with_ray = written("ray")

@@ -161,9 +161,12 @@ def test_a_sample_is_told_whole(scheme: Scheme, browser: Browser, site: str) -> 
         page.goto(f"{site}?cycle=2&source=samples&problem=sum%2Fall")
         page.get_by_role("link", name="sum/all #3", exact=True).click()
         assert page.locator("h1").inner_text() == "sum/all #3"
-        assert page.locator("#code pre").inner_text().strip() == "int main() { return 3 + 200; }"
+        assert (
+            page.locator("#code pre").inner_text().strip()
+            == "int main() { putchar(getchar() + 3 + 200); }"
+        )
         colour = "each => getComputedStyle(each).color"
-        keyword = page.locator("#code .k-k", has_text="return").evaluate(colour)
+        keyword = page.locator("#code .k-kt", has_text="int").evaluate(colour)
         assert keyword != page.locator("#code .line").evaluate(colour), "it is highlighted"
         assert page.locator("#prompt pre").inner_text().strip() == "Do sum/all."
         strip = page.locator("dl.strip").inner_text()
