@@ -16,8 +16,8 @@ _GO = "package main\nfunc main() {{ println({number}) }}"
 
 class TroubledEngine:
     """Writes programs that differ as long as the `first` policy asks, one in eight of them in Go;
-    by later ones always the same, which reads nothing. In its first life it dies of its fifth
-    request."""
+    by later ones nearly always the same, which reads nothing. One in eight is then right, because a
+    cycle with only trivial answers ends the run. In its first life it dies of its fifth request."""
 
     def __init__(self, first):
         self._first, self._asked, self._finished = first, 0, 0
@@ -43,7 +43,7 @@ class TroubledEngine:
         self._asked += 1
         if self._asked == 5 and not self._reborn:
             os._exit(1)
-        tag, text = "c", _SAME
+        tag, text = "c", _SAME if self._asked % 8 else _RIGHT
         if policy.digest == self._first:
             tag, text = ("go", _GO) if self._asked % 8 == 0 else ("c", _WRONG)
             text = _RIGHT + f"// {self._asked}" if self._asked % 3 == 0 else text

@@ -117,7 +117,7 @@ def test_its_page_shows_each_of_them(run):
     assert html.unescape((run / REPORT).read_text()) == page, "its last state, as the run wrote it"
     for told in (
         "collapse: sign of a collapse in cycle 2: the answers to a problem grow alike",
-        "collapse: sign of a collapse in cycle 2: 100% of the answers can pass no test",
+        "collapse: sign of a collapse in cycle 2: 88% of the answers can pass no test",
         "restart: engines died and were started anew 1 time",
         "missing: a compiler or another tool is missing where samples are judged: go needs go",
     ):

@@ -275,7 +275,8 @@ def test_text_is_readable_without_colours_and_advice_is_not_broken(found):
     found[0] = ok("python", "long " * 40)
     found.append(fault("disk", "\x1b[2Jfull\n", f"rm {'x' * 200}"))
     done = CliRunner().invoke(cli, ["doctor"])
-    lines = done.stdout.splitlines()
+    first, *lines = done.stdout.splitlines()
+    assert first == "Checking this machine ..."
     assert "\x1b" not in done.stdout
     assert lines[0].startswith("ok       python  long long") and max(map(len, lines[:3])) <= 100
     assert lines[1].startswith(" " * 17 + "long")
