@@ -29,7 +29,7 @@ from haloforge.verify.function.references import UnsupportedError, is_remote
 REQUESTS, REPLIES = 3, 4
 REASON, SHOWN = 500, 200  # characters
 ITEMS, LEVELS = 12, 3  # of a result that is shown
-BRACKETS = {list: "[]", tuple: "()", set: "{}", dict: "{}"}
+BRACKETS: dict[type, str] = {list: "[]", tuple: "()", set: "{}", dict: "{}"}
 
 
 class BrokenTestsError(Exception):
