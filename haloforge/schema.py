@@ -21,6 +21,10 @@ UNPARSED = (SyntaxError, ValueError, RecursionError, MemoryError)
 """What `ast.parse` raises for invalid Python; the last two for code that is nested too deeply."""
 
 
+class SyntaxValueError(ValueError):
+    """A field of a problem holds Python code that does not parse."""
+
+
 class Row(BaseModel):
     """A frozen row that refuses unknown fields, so that typos are found."""
 
@@ -170,11 +174,12 @@ def asked_turns(
 
 
 def _functions(name: str, source: str) -> list[str]:
-    """The functions that `source` defines. Raises ValueError if it does not parse."""
+    """The functions that `source` defines. Raises SyntaxValueError if it does not parse."""
     try:
         tree = ast.parse(source)
     except UNPARSED as error:
-        raise ValueError(f"'{name}' does not parse: {str(error) or 'nested too deeply'}") from None
+        reason = str(error) or "nested too deeply"
+        raise SyntaxValueError(f"'{name}' does not parse: {reason}") from None
     return [node.name for node in tree.body if isinstance(node, ast.FunctionDef)]
 
 

@@ -7,12 +7,20 @@ from pydantic import ValidationError
 
 from haloforge.errors import InputError
 from haloforge.files.jsonl import first_fault
-from haloforge.schema import Problem, digest
+from haloforge.schema import Problem, SyntaxValueError, digest
 from haloforge.tasks.chat import ROLES, parse_chatml
 from haloforge.tasks.columns import may_hold_tests
 from haloforge.tasks.conversations import TOOL, read_turns, turns_in, unpacked
 from haloforge.tasks.showing import with_names_shown
 from haloforge.verify.toolchains import language_of
+
+
+class NoPromptError(InputError):
+    """A row has none of the fields that hold a question."""
+
+
+class BrokenCodeError(InputError):
+    """A row's tests or checker do not parse, which no conversion of the row can change."""
 
 
 def own_problem(row: dict[str, Any], place: str) -> Problem:
@@ -56,7 +64,8 @@ def parse_problem(row: dict[str, Any], place: str) -> Problem:
     if "text" in row:
         row = _unanswered(row, place)
     if not row.keys() & {"prompt", "messages", "prefix"}:
-        raise InputError(f"{place}: field 'prompt' is missing (or 'messages', or ChatML in 'text')")
+        others = "or 'messages', or ChatML in 'text'"
+        raise NoPromptError(f"{place}: field 'prompt' is missing ({others})")
     if row.get("tests"):
         row = {"judge": "stdio", **row}
     elif row.get("test_code"):
@@ -67,7 +76,9 @@ def parse_problem(row: dict[str, Any], place: str) -> Problem:
     try:
         return Problem.model_validate(row)
     except ValidationError as error:
-        raise InputError(f"{place}: {first_fault(error)}") from None
+        cause = error.errors()[0].get("ctx", {}).get("error")
+        kind = BrokenCodeError if isinstance(cause, SyntaxValueError) else InputError
+        raise kind(f"{place}: {first_fault(error)}") from None
 
 
 def _with_types(row: dict[str, Any], place: str) -> dict[str, Any]:

@@ -1,7 +1,7 @@
 """How time and memory grow with ten times the rows, and with a completion ten times as long.
 
-Each case runs in a process of its own. Its time leaves out imports; its memory is the whole
-process.
+Each case runs three times at each size, in a process of its own, and the medians are compared.
+Its time leaves out imports; its memory is the whole process. Exits with 1 above the bar.
 """
 
 import json
@@ -11,6 +11,7 @@ import sys
 import tempfile
 import time
 from pathlib import Path
+from statistics import median
 
 import haloforge
 from haloforge.console.progress import Report
@@ -21,6 +22,7 @@ from haloforge.files.jsonl import write_jsonl
 from haloforge.tasks.problems import read_problems
 from haloforge.tasks.sft import read_sft
 
+BAR, RUNS = 12, 3
 PROGRAM = "```python\nprint(1)\n```\n"
 
 
@@ -62,21 +64,28 @@ def cost(name, size):
     return time.perf_counter() - start, resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
 
 
+def cost_in_a_process(name, size):
+    command = [sys.executable, "-m", "tests.perf.input_scaling", name, str(size)]
+    return json.loads(subprocess.run(command, capture_output=True, check=True).stdout)
+
+
 def main():
+    ratios = []
     for name, (_, _, size) in CASES.items():
-        command = [sys.executable, "-m", "tests.perf.input_scaling", name]
-        small, large = (
-            json.loads(subprocess.run([*command, str(n)], capture_output=True, check=True).stdout)
-            for n in (size, 10 * size)
-        )
+        # The sizes alternate, so that a slow minute of the machine affects both.
+        runs = [cost_in_a_process(name, n) for n in (size, 10 * size) * RUNS]
+        small, large = ([*map(median, zip(*runs[at::2], strict=True))] for at in (0, 1))
+        ratios += [large[0] / small[0], large[1] / small[1]]
         print(
-            f"{name}: time {large[0] / small[0]:.1f} times ({large[0]:.1f} s), memory "
-            f"{large[1] / small[1]:.1f} times ({large[1]:.0f} MB)"
+            f"{name}: time {ratios[-2]:.1f} times ({large[0]:.1f} s), memory "
+            f"{ratios[-1]:.1f} times ({large[1]:.0f} MB)",
+            flush=True,
         )
+    return int(max(ratios) > BAR)
 
 
 if __name__ == "__main__":
     if sys.argv[1:]:
         print(json.dumps(cost(sys.argv[1], int(sys.argv[2]))))
     else:
-        main()
+        sys.exit(main())

@@ -24,7 +24,13 @@ from haloforge.tasks.forms.problem import prompt_fields as prompt_fields
 from haloforge.tasks.forms.problem import showing_problem as showing_problem
 from haloforge.tasks.forms.problem import without_empty
 from haloforge.tasks.forms.verl import SHAPES
-from haloforge.tasks.parsing import is_answered, own_problem, parse_problem
+from haloforge.tasks.parsing import (
+    BrokenCodeError,
+    NoPromptError,
+    is_answered,
+    own_problem,
+    parse_problem,
+)
 
 OTHER_FIELDS = {*Problem.model_fields} - {"prompt", "messages", "prefix"}
 _QUESTION = {"prompt", "messages", "prefix"}
@@ -38,9 +44,10 @@ def problem_in(row: dict[str, Any], place: str, ignored: set[str] | None = None)
     ignored = set() if ignored is None else ignored
     try:  # most rows have haloforge's own fields, and are taken as they are
         problem = own_problem(row, place)
-    except InputError as error:
-        if "'test_code' does not parse" in str(error):  # no conversion mends that
-            raise
+    except BrokenCodeError:
+        raise
+    except InputError:
+        pass
     else:
         ignored |= row.keys() - _READ - {"system_prompt"}
         return problem
@@ -153,9 +160,7 @@ def _adapt(formed: Row, language: str | None, answered: bool) -> Adapted:
     ignored = frozenset(row.keys() - fields.keys() - {OWN_ID})
     try:
         problem = in_language(showing_problem(fields, row.place), language)
-    except InputError as error:
-        if "'prompt' is missing" not in str(error):
-            raise
+    except NoPromptError as error:
         raise InputError(
             f"{error}; rename the question's column, or give `halo-forge data prepare` --map "
             "prompt=COLUMN"
