@@ -56,7 +56,7 @@ sandbox: $(STAMP)
 
 # Tests ask no other machine, so the model that they use is fetched before them.
 model: $(STAMP)
-	@$(BIN)/python -m tests.default_model
+	@$(BIN)/python -m tests.tools.default_model
 
 demo: sandbox
 	$(BIN)/halo-forge demo
@@ -79,7 +79,7 @@ WORKERS := 2
 PYTEST = $(BIN)/python -m pytest -n $(WORKERS) --dist loadfile --no-loadscope-reorder
 
 test: $(TOOLS) sandbox model
-	$(PYTEST) tests/paths tests/unit
+	$(PYTEST) tests/e2e tests/unit tests/released
 
 # All the rest.
 test-all: $(TOOLS) sandbox model
@@ -110,8 +110,8 @@ perf: $(TOOLS) sandbox model
 # random moment in a random part.
 RUNS ?= 20
 chaos: $(TOOLS) sandbox model
-	$(BIN)/python -m tests.refused_storage
-	$(BIN)/python -m tests.chaos $(RUNS)
+	$(BIN)/python -m tests.tools.refused_storage
+	$(BIN)/python -m tests.tools.chaos $(RUNS)
 
 # So many verdicts with no cache, after which nothing may have grown or be left.
 VERDICTS ?= 20000

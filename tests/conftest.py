@@ -7,10 +7,10 @@ from haloforge.store import lease, remote
 from haloforge.store.layout import IDENTITY
 from haloforge.store.remote import run_folder
 from haloforge.store.run import write_atomic
-from tests.isolation import isolated
-from tests.object_storage import BUCKET, environment, s3_server
-from tests.stored_run import RUN
-from tests.tiny import make_tiny_model
+from tests.support.builders.tiny import make_tiny_model
+from tests.support.isolation import isolated
+from tests.support.servers.object_storage import BUCKET, environment, s3_server
+from tests.support.stored_run import RUN
 
 
 @pytest.fixture(scope="session", autouse=True)

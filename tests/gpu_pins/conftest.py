@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.stand_in_nvml import make_libcuda, make_nvml
+from tests.support.fakes.stand_in_nvml import make_libcuda, make_nvml
 
 
 @pytest.fixture(scope="session", autouse=True)

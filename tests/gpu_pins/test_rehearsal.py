@@ -22,7 +22,7 @@ def test_everything_that_a_gpu_run_imports_is_there():
 
 def test_the_recorded_requirements_are_those_of_vllm():
     """`make test` compares the pins with that record."""
-    path = Path(__file__).parents[1] / "unit" / "vllm_requirements.txt"
+    path = Path(__file__).parents[1] / "data" / "vllm_requirements.txt"
     recorded = [line for line in path.read_text().splitlines() if not line.startswith("#")]
     required = [line for line in metadata.requires("vllm") if "extra ==" not in line]
     assert recorded == [f"vllm=={metadata.version('vllm')}", *required]

@@ -7,8 +7,8 @@ from functools import partial
 import pytest
 
 from haloforge.cli import main as command
-from tests import boxes
-from tests.local_cluster import local_cluster
+from tests.support import boxes
+from tests.support.servers.local_cluster import local_cluster
 
 
 @pytest.fixture(params=boxes.HELD)
@@ -38,7 +38,7 @@ def local_ray():
 @pytest.fixture(scope="module")
 def browser():
     """The system's Chromium; where there is none the test is skipped."""
-    from tests.browsers import chromium
+    from tests.support.servers.browsers import chromium
 
     with chromium() as found:
         yield found

@@ -10,12 +10,12 @@ import json
 import os
 import subprocess
 import sys
-from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from tests.isolation import isolated
+from tests.support.isolation import isolated
+from tests.support.paths import ROOT
 
-RELEASED, ROOT = "445cfa7", Path(__file__).parents[2]
+RELEASED = "445cfa7"
 SLOTS, ENGINES = 1536, 16
 # The release's simulation tells no CPU time, so both are timed from outside.
 TIMED = """

@@ -24,7 +24,7 @@ ANSWERS, IN_FLIGHT, SECONDS = 3200, 64, 0.2
 
 def serve():
     """Answers until its standard input ends."""
-    from tests.scripted_llm import ScriptedLLM
+    from tests.support.fakes.scripted_llm import ScriptedLLM
 
     with ScriptedLLM(seconds=SECONDS).serving() as llm:
         print(llm.url, flush=True)

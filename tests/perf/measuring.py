@@ -6,13 +6,11 @@ import statistics
 import subprocess
 import sys
 import time
-from pathlib import Path
 from typing import NamedTuple, TypeVar
 
 from haloforge.model.precision import cpu_has_bf16
+from tests.support.paths import DATA
 
-BESIDE = Path(__file__).parents[3] / "shared" / "data"
-DATA = Path(os.environ.get("HALOFORGE_TEST_DATA", BESIDE))
 _T = TypeVar("_T")
 
 

@@ -31,7 +31,7 @@ from haloforge.rollout.settings import Sampling
 from haloforge.runtime import sampling
 from haloforge.schema import Problem
 from tests.perf.simulation import ReplayEngine, delay_verdicts
-from tests.sleeping_engine import pool_of
+from tests.support.fakes.sleeping_engine import pool_of
 
 ROUNDS = 4
 _PROBLEMS, _ENGINES, _SLOTS = 1000, 2, 2048

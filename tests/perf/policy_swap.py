@@ -34,7 +34,7 @@ def measure(swap):
     from haloforge.runtime.session import Session
     from haloforge.tasks.chat import render_prompt
     from haloforge.tasks.problems import read_problems
-    from tests.adapters import random_adapter
+    from tests.support.builders.adapters import random_adapter
 
     sampling = Sampling(temperature=0.8, top_p=1.0, max_tokens=MAX_TOKENS, stop_at_fence=False)
     base = resolve_base("smollm2-135m").path

@@ -12,8 +12,8 @@ import tempfile
 import time
 from pathlib import Path
 
-from tests.report_runs import MIX, interval, write_activity, write_raft
-from tests.results import passing
+from tests.support.builders.report_runs import MIX, interval, write_activity, write_raft
+from tests.support.builders.results import passing
 
 CYCLES, SAMPLES, STEPS = 5, 20_000, 300
 BAR_S = 5.0

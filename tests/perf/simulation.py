@@ -60,8 +60,8 @@ from haloforge.rollout.settings import Sampling
 from haloforge.runtime import coordinators, judging, sampling
 from haloforge.schema import SAMPLE_SCHEMA, VERDICT_SCHEMA, Problem
 from haloforge.store.shards import read_judged
-from tests.isolation import isolated
-from tests.sleeping_engine import SleepingEngine
+from tests.support.fakes.sleeping_engine import SleepingEngine
+from tests.support.isolation import isolated
 
 RECORDED = Path(__file__).with_name("recorded.parquet")
 _TOKENS_PER_S = 50.0
@@ -169,8 +169,8 @@ def simulate(
     verifiers, in so many `parts`: samples/s of sampling, judging and committing together, seconds
     of selection, and the driver's memory in MiB, at its most while samples flow and before. Of the
     answers under way each engine writes `running` at once."""
-    from tests.observing import unobserved
-    from tests.sleeping_engine import pool_of
+    from tests.support.fakes.sleeping_engine import pool_of
+    from tests.support.observing import unobserved
 
     settings = load_settings(None, {"raft.keep_top_percent": 0.5})
     coordinators.ENGINES = engines // parts
@@ -233,8 +233,8 @@ def simulate(
 def committing(samples=40 * 4096, tokens=_ANSWER_TOKENS):
     """The driver's seconds of CPU for 1,000 samples with their tokens, as coordinators hand them
     on: counted, reported and committed. Receiving them is no part of it."""
-    from tests.observing import unobserved
-    from tests.sleeping_engine import pool_of
+    from tests.support.fakes.sleeping_engine import pool_of
+    from tests.support.observing import unobserved
 
     rows = list(itertools.islice(itertools.cycle(pq.read_table(RECORDED).to_pylist()), 4096))
     drawn = {"token_ids": [17_000] * tokens, "logprobs": [-0.25] * tokens, "num_tokens": tokens}

@@ -28,7 +28,7 @@ from haloforge.verify.sandbox import BUBBLEWRAP, LANDLOCK, Sandbox
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import Verifier
 from tests.perf.soak_programs import FOLDERS, KINDS, LITTER, soak_problems
-from tests.processes import living, names
+from tests.support.processes import living, names
 
 BATCH = 50
 TELL_EVERY_S = 15

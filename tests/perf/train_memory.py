@@ -46,7 +46,7 @@ def measured(count, steps):
     from haloforge.tasks.sft import read_sft
     from haloforge.train.settings import TrainSettings
     from haloforge.train.trainer import train
-    from tests.tiny import make_tiny_model
+    from tests.support.builders.tiny import make_tiny_model
 
     most = {}
     over = threading.Event()

@@ -20,9 +20,9 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 
 from haloforge.store.problems_table import write_problems
-from tests.raft_runs import Row, problem, stored
-from tests.report_runs import SHARD_ROWS, write_shard
-from tests.viewing import viewing
+from tests.support.builders.raft_runs import Row, problem, stored
+from tests.support.builders.report_runs import SHARD_ROWS, write_shard
+from tests.support.servers.viewing import viewing
 
 BAR_S = 2.0
 CYCLES, EACH = 5, 40

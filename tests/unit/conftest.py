@@ -1,6 +1,10 @@
 """What several files of unit tests share."""
 
+import dataclasses
+
 import pytest
+
+from haloforge.tasks.suites import SUITES
 
 
 class Clock:
@@ -45,3 +49,10 @@ def sizes_once(sizes, monkeypatch):
         return sizes[key]
 
     monkeypatch.setattr(model, "model_size", once)
+
+
+@pytest.fixture(autouse=True)
+def any_version(monkeypatch):
+    """Rows of our own are no published version: none is asked for."""
+    for name in ("humaneval-plus", "mbpp-plus"):
+        monkeypatch.setitem(SUITES, name, dataclasses.replace(SUITES[name], sha256=None))

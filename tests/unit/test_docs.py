@@ -2,7 +2,6 @@
 
 import re
 import shlex
-from pathlib import Path
 
 import click
 import pytest
@@ -10,8 +9,8 @@ from click.testing import CliRunner
 
 from haloforge.cli.main import cli
 from haloforge.cli.stages import parsed
+from tests.support.paths import ROOT
 
-ROOT = Path(__file__).parents[2]
 PAGES = sorted([ROOT / "README.md", *(ROOT / "docs").glob("*.md")])
 COMMAND = re.compile(r"^(?:    |\| [^|]*\| `)(halo-forge [^`\n]+)", re.M)
 

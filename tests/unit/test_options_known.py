@@ -3,7 +3,6 @@
 import os
 import re
 from contextlib import ExitStack
-from pathlib import Path
 from typing import Any
 from unittest.mock import patch
 
@@ -17,13 +16,12 @@ from haloforge.placement import Fleet
 from haloforge.runtime.connection import connect
 from haloforge.train.deepspeed_config import deepspeed_config
 from haloforge.train.settings import TrainSettings
-from tests.calls import calls_of, unknown_keywords
-from tests.unit.test_engine_options import MACHINES, options
-from tests.unit.test_gpu_configs import GOLDEN as GPU_GOLDEN
-from tests.unit.test_gpu_configs import NAMES
+from tests.support.calls import calls_of, unknown_keywords
+from tests.support.fakes.machines import MACHINES, NAMES, options
+from tests.support.paths import FIXTURES, ROOT
 
 os.environ.setdefault("DS_ACCELERATOR", "cpu")
-PACKAGE = Path(__file__).parents[2] / "haloforge"
+PACKAGE = ROOT / "haloforge"
 FOREIGN = {"ray", "vllm", "deepspeed"}
 # Sections of a DeepSpeed configuration that it reads by a model which forbids other keys.
 MODELLED = {"zero_optimization", "bf16"}
@@ -36,7 +34,7 @@ def on_file():
     for name, machine in MACHINES.items():
         yield name, options(machine)
     for name in NAMES:
-        yield name, yaml.safe_load((GPU_GOLDEN / f"{name}.yaml").read_text())
+        yield name, yaml.safe_load((FIXTURES / "golden" / "configs" / f"{name}.yaml").read_text())
 
 
 def unknown_to_vllm(arguments):

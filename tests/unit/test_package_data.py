@@ -5,7 +5,7 @@ import subprocess
 import sys
 import tomllib
 
-from tests.cluster_files import ROOT
+from tests.support.paths import ROOT
 
 
 def test_every_file_that_is_no_module_is_part_of_the_package():

@@ -1,7 +1,7 @@
 """Parses a server's reply: an answer, or the error that it reports.
 
-Services with OpenAI's interface differ in details: `tests/unit/test_generate_services.py` has a
-reply of each, and where it is documented.
+Services with OpenAI's interface differ in details: `tests/unit/data/test_generate_services.py` has
+a reply of each, and where it is documented.
 """
 
 import json

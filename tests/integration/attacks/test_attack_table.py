@@ -1,0 +1,27 @@
+"""The table of attacks in docs/sandbox.md is that of the suites."""
+
+from tests.support.attacking import Row
+from tests.support.attacks import compiling, functions, grading, host, objects, resources, warnings
+from tests.support.paths import ROOT
+
+SUITES = (host, resources, compiling, warnings, grading, functions, objects)
+"""Each has its rows as `TABLE`."""
+HEADER = Row("Kind", "Attack", "First line", "Second line")
+
+
+def rows(text):
+    """The rows of the table that begins with HEADER."""
+    lines = [
+        Row(*(cell.strip() for cell in line.strip("|").split("|")))
+        for line in text.splitlines()
+        if line.count("|") == len(HEADER) + 1
+    ]
+    return lines[lines.index(HEADER) + 2 :]
+
+
+def test_the_table_names_every_attack():
+    attacks = [row for suite in SUITES for row in suite.TABLE]
+    readme = (ROOT / "docs" / "sandbox.md").read_text()
+    assert rows(readme) == attacks
+    assert len({row.name for row in attacks}) == len(attacks)
+    assert all(row.first and row.second for row in attacks)

@@ -1,0 +1,241 @@
+"""From engines to samples on real Ray: requests are dispatched, answers travel through Ray Data and
+the fleet into shards, and nothing is lost or done twice, whatever dies.
+
+Sleeping actors stand for the engines.
+"""
+
+from types import SimpleNamespace
+
+import numpy as np
+import psutil
+import pytest
+import ray
+from ray.data import DataContext
+from ray.exceptions import WorkerCrashedError
+
+from haloforge.config import load_settings
+from haloforge.console.progress import Report
+from haloforge.errors import InfraError
+from haloforge.groups import samples_in, samples_of
+from haloforge.placement import Fleet
+from haloforge.rollout.engine import Prompt
+from haloforge.rollout.settings import Sampling
+from haloforge.rollout.stage import Dispatch, Requests, rollout_stage
+from haloforge.runtime.sampling import sample_and_judge
+from haloforge.schema import Problem, sample_id
+from haloforge.store.shards import read_judged
+from tests.support.fakes.sleeping_engine import (
+    DEADLY,
+    HELD_BACK,
+    FencingEngine,
+    MortalEngine,
+    SleepingEngine,
+    pool_of,
+)
+from tests.support.fleets import SCRIPTED
+from tests.support.observing import unobserved
+from tests.support.processes import family, living
+from tests.support.stored_run import elsewhere
+
+pytestmark = pytest.mark.usefixtures("local_ray")
+SAMPLING = Sampling(temperature=0.0, top_p=1.0, max_tokens=8, stop_at_fence=False)
+
+
+@pytest.fixture(scope="module")
+def pool(local_ray):
+    engine = ray.remote(SleepingEngine).options(num_cpus=0, max_concurrency=100)
+    return pool_of([engine.remote(), engine.remote()])
+
+
+def drawn(pool, sleeps, numbers=None, samples=1):
+    """The samples of problems 0, 1 and so on, each of which makes an engine sleep so long."""
+    names = [f"p{number}" for number in range(len(sleeps))]
+    requests = Requests("run", 1, names, samples, [Prompt([sleep]) for sleep in sleeps])
+    asked = np.arange(len(requests)) if numbers is None else np.array(numbers)
+    return samples_in(rollout_stage(asked, pool, ray.put(requests), SAMPLING))
+
+
+@pytest.mark.timeout(180)
+def test_a_slow_answer_holds_nothing_up(pool):
+    sleeps = [HELD_BACK] + [20] * 60
+    came = []
+    for row in drawn(pool, sleeps):
+        came.append(row["problem_id"])
+        assert row["completion"] == f"slept {sleeps[int(came[-1][1:])]}"
+        if len(came) == 60:  # held up, the fast ones would wait for this for ever
+            ray.get([engine.release.remote() for engine in pool.engines])
+    assert len(set(came)) == len(came) == len(sleeps)
+    assert came[-1] == "p0"
+
+
+def test_samples_know_their_request(pool):
+    rows = list(drawn(pool, [5, 6, 7], [1, 2, 5, 6, 8], samples=3))
+    found = {(row["problem_id"], row["index"]): row for row in rows}
+    assert found.keys() == {("p0", 1), ("p0", 2), ("p1", 2), ("p2", 0), ("p2", 2)}
+    for (problem, index), row in found.items():
+        assert row["sample_id"] == sample_id("run", 1, problem, index)
+        assert row["completion"] == f"slept {5 + int(problem[1:])}"
+
+
+def test_other_streams_of_this_process_keep_their_blocks(pool):
+    usual = DataContext.get_current().copy()
+    assert usual.target_max_block_size != 1, "set by none before"
+    assert len(list(drawn(pool, [10, 10]))) == 2
+    now = DataContext.get_current()
+    assert now.target_max_block_size == usual.target_max_block_size
+    ahead = "_max_num_blocks_in_streaming_gen_buffer"
+    assert getattr(now, ahead) == getattr(usual, ahead)
+
+
+def test_fast_answers_travel_together(pool):
+    """Or the driver would be busy with blocks: a hundred a second are its limit."""
+    requests = Requests("run", 1, ["p"], 400, [Prompt([1])])
+    stage = rollout_stage(np.arange(400), pool, ray.put(requests), SAMPLING)
+    blocks = [block for bundle in stage.iter_internal_ref_bundles() for block in bundle.blocks]
+    assert sum(len(samples_of(ray.get(block.ref))) for block in blocks) == 400
+    assert len(blocks) < 100
+
+
+def test_a_killed_proxy_ends_the_stage_and_asks_for_nothing_again(pool):
+    came = set()
+
+    def take():
+        for row in drawn(pool, [200] * 120):
+            came.add(int(row["problem_id"][1:]))
+            if len(came) == 10:
+                kill_a_proxy()
+
+    with pytest.raises(WorkerCrashedError):
+        take()
+    assert 10 <= len(came) < 120
+    left = sorted(set(range(120)) - came)
+    rest = [int(row["problem_id"][1:]) for row in drawn(pool, [200] * 120, left)]
+    assert sorted(rest) == left
+
+
+def kill_a_proxy():
+    running = living(family(psutil.Process().pid))
+    proxies = [p for p in running if "MapBatches(rollout)" in " ".join(p.cmdline())]
+    proxies[0].kill()
+    return proxies[0].pid
+
+
+def engine(max_restarts, **kwargs):
+    options = {"num_cpus": 0, "max_concurrency": 100, "max_restarts": max_restarts}
+    return ray.remote(MortalEngine).options(**options).remote(**kwargs)
+
+
+def dispatched(engines, prompts, timeout_s=60):
+    """The numbers of the requests that were answered, in that order, four at a time."""
+
+    def prompt(number):
+        return Prompt([prompts[number], number])
+
+    dispatch = Dispatch[int](engines, pool_of(engines).policy, SAMPLING, timeout_s, prompt)
+    groups = dispatch.answers(range(len(prompts)), 4)
+    return [number for group in groups for number, _ in group]
+
+
+def test_what_a_dead_engine_had_under_way_comes_again_and_nothing_else():
+    only = engine(1)
+    answered = dispatched([only], [10, 10, 10, 300, DEADLY, 300, 10, 10])
+    assert sorted(answered) == list(range(8))
+    again = set(ray.get(only.asked.remote()))
+    assert {3, 4} <= again
+    assert not {0, 1, 2} & again, "an answer that had come was asked for again"
+    assert pool_of([only]).restarts() == 1
+
+
+def test_the_others_go_on_without_one_that_is_lost():
+    lost, other = engine(0, frail=True), engine(0)
+    prompts = [50] * 40
+    first = dispatched([lost, other], prompts[:4])
+    assert len(first) == 4
+    lost.generate.remote(Prompt([DEADLY]), SAMPLING, None)
+    assert sorted(dispatched([lost, other], prompts)) == list(range(40))
+
+
+def test_with_none_left_it_fails():
+    with pytest.raises(InfraError, match=r"no engine is left, rollout.max_restarts are used up"):
+        dispatched([engine(1, frail=True), engine(0, frail=True)], [10, DEADLY, DEADLY, 10])
+
+
+def test_with_none_back_in_time_it_fails():
+    with pytest.raises(InfraError, match=r"no engine came back within 5 s"):
+        dispatched([engine(1, hidden=True)], [10, DEADLY, 10], 5)
+
+
+def test_requests_of_one_prompt_go_to_one_engine():
+    """Which computes it once; both engines have work all the same."""
+    engines = [engine(0), engine(0)]
+    shared = [Prompt([20, number]) for number in range(4)]
+    policy = pool_of(engines).policy
+    dispatch = Dispatch[int](engines, policy, SAMPLING, 60, lambda number: shared[number // 8])
+    answered = [number for group in dispatch.answers(range(32), 16) for number, _ in group]
+    assert sorted(answered) == list(range(32))
+    asked = [set(ray.get(each.asked.remote())) for each in engines]
+    assert all(asked) and not asked[0] & asked[1], "a prompt was computed by two engines"
+
+
+def test_dispatches_that_begin_elsewhere_use_all_engines_alike():
+    """None knows of the others' requests, and has fewer under way than there are engines."""
+    engines = [engine(0) for _ in range(6)]
+    policy = pool_of(engines).policy
+    for first in range(6):
+        dispatch = Dispatch[int](
+            engines, policy, SAMPLING, 60, lambda number: Prompt([20, number]), first
+        )
+        assert sum(len(group) for group in dispatch.answers(range(2), 2)) == 2
+    assert [len(ray.get(each.asked.remote())) for each in engines] == [2] * 6
+
+
+KILLS = 77  # what the engine sleeps for the answer that kills each verifier of it
+
+
+def own_settings(path, text):
+    path.write_text(text)
+    return load_settings(None, {"verify.verifier": f"{path}:Scripted", "verify.cache": False})
+
+
+def test_every_sample_is_judged_or_given_up_and_those_again_the_next_time(
+    tmp_path, monkeypatch, folder
+):
+    """The next time on another machine: the run is in object storage."""
+    deadly = SCRIPTED.replace('word == "die"', f'code.strip() == "slept {KILLS}"')
+    settings = own_settings(tmp_path / "own.py", deadly)
+    problems = [Problem(problem_id=f"p{n}", prompt="?", language="none") for n in range(6)]
+    sleeps = {problem.problem_id: 10 for problem in problems} | {"p3": KILLS}
+    prompts = [Prompt([sleep]) for sleep in sleeps.values()]
+    monkeypatch.setattr("haloforge.runtime.sampling._prompts", lambda *_: prompts)
+    monkeypatch.setattr("haloforge.runtime.judging.PASS_ROWS", 8)  # two passes
+    monkeypatch.setattr("haloforge.rollout.stage._PASS", 0)
+    fencing = ray.remote(FencingEngine).options(num_cpus=0, max_concurrency=100).remote()
+    session = SimpleNamespace(
+        settings=settings,
+        fleet=Fleet(1, 2, 0.5),
+        report=Report(),
+        observer=unobserved(),
+        engines=lambda _: pool_of([fencing]),
+    )
+    policy = None
+    sample_and_judge(session, policy, problems, 2, SAMPLING, "run", 1, folder, "toy", raw=True)
+    judged = list(read_judged(folder))
+    assert sorted((row.sample["problem_id"], row.sample["index"]) for row in judged) == [
+        (f"p{n}", index) for n in range(6) for index in range(2)
+    ]
+    for row in judged:
+        lost = row.sample["problem_id"] == "p3"
+        assert row.verdict["outcome"] == ("infra_error" if lost else "passed")
+        assert row.verdict["raw_outcome"] == (None if lost else "passed")
+        assert row.verdict["sample_id"] == row.sample["sample_id"]
+
+    folder = elsewhere(monkeypatch, tmp_path)
+    session.settings = own_settings(tmp_path / "mild.py", SCRIPTED)
+    session.engines = lambda _: pytest.fail("a sample was drawn again")
+    sample_and_judge(session, policy, problems, 2, SAMPLING, "run", 1, folder, "toy")
+    again = list(read_judged(folder))
+    assert [row.sample for row in again] == [row.sample for row in judged]
+    assert {row.verdict["outcome"] for row in again} == {"passed"}
+    for before, after in zip(judged, again, strict=True):
+        assert after.verdict["sample_id"] == before.sample["sample_id"]
+        assert after == before or before.sample["problem_id"] == "p3"

@@ -1,0 +1,89 @@
+"""Many engines, whose answers coordinators collect: one is lost, and no sample is."""
+
+from types import SimpleNamespace
+
+import psutil
+import pyarrow as pa
+import pytest
+import ray
+
+from haloforge.config import load_settings
+from haloforge.console.progress import Report
+from haloforge.errors import InfraError
+from haloforge.groups import rows_in
+from haloforge.placement import Fleet
+from haloforge.rollout.engine import Prompt
+from haloforge.rollout.settings import Sampling
+from haloforge.runtime import coordinators, sampling
+from haloforge.schema import Problem
+from haloforge.store.shards import read_judged
+from tests.support.fakes.sleeping_engine import FencingEngine, pool_of
+from tests.support.observing import unobserved
+from tests.support.processes import family
+
+SAMPLING = Sampling(temperature=0.0, top_p=1.0, max_tokens=8, stop_at_fence=False)
+PROBLEMS, SAMPLES, ENGINES = 20, 6, 4
+VERIFIER = """
+from haloforge.verify.own import Judgement, Outcome
+
+class Right:
+    def judge(self, code, problem, sandbox):
+        return Judgement(Outcome.PASSED)
+"""
+
+
+def coordinating():
+    """The processes of coordinators."""
+    lines = [(each, " ".join(each.cmdline())) for each in family(psutil.Process().pid)]
+    return [process for process, line in lines if "ray::coordinate toy" in line]
+
+
+def test_one_is_lost_and_no_sample_is(tmp_path, monkeypatch):
+    (tmp_path / "own.py").write_text(VERIFIER)
+    flags = {"verify.verifier": f"{tmp_path / 'own.py'}:Right", "verify.cache": False}
+    problems = [Problem(problem_id=f"p{n}", prompt="?", language="none") for n in range(PROBLEMS)]
+    monkeypatch.setattr(coordinators, "ENGINES", ENGINES // 2)
+    monkeypatch.setattr(sampling, "_prompts", lambda *_: [Prompt([700])] * PROBLEMS)
+    ray.init("local", num_cpus=2, include_dashboard=False, log_to_driver=False)
+    engine = ray.remote(FencingEngine).options(num_cpus=0, max_concurrency=100)
+    pool = pool_of([engine.remote() for _ in range(ENGINES)], 2)
+    observer, most = unobserved(), []
+
+    def judged(sample, verdict):
+        if not most:
+            found = coordinating()
+            most.append(len(found))
+            found[0].kill()
+
+    observer.judged = judged
+    session = SimpleNamespace(
+        settings=load_settings(None, flags),
+        fleet=Fleet(2, 2, 0.5),
+        placement=SimpleNamespace(gpus_per_engine=0.0),
+        report=Report(),
+        observer=observer,
+        engines=lambda _: pool,
+    )
+    try:
+        sampling.sample_and_judge(
+            session, pool.policy, problems, SAMPLES, SAMPLING, "run", 1, tmp_path / "run", "toy"
+        )
+    finally:
+        ray.shutdown()
+    assert most == [2]
+    found = [(r.sample["problem_id"], r.sample["index"]) for r in read_judged(tmp_path / "run")]
+    assert sorted(found) == sorted((p.problem_id, n) for p in problems for n in range(SAMPLES))
+
+
+def test_groups_come_in_one_chunk_also_before_an_error():
+    def judged(worked):
+        for number in range(100):
+            yield pa.table({"sample": [number]}), pa.table({"verdict": [-number]})
+        raise InfraError("lost")
+
+    handed = []
+    with pytest.raises(InfraError, match="lost"):
+        for samples, verdicts, _ in coordinators.coordinate(SimpleNamespace(judged=judged)):
+            assert samples["sample"].num_chunks == verdicts["verdict"].num_chunks == 1
+            handed += rows_in([(samples, verdicts)])
+    assert handed == [({"sample": number}, {"verdict": -number}) for number in range(100)]

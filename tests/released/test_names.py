@@ -1,0 +1,72 @@
+"""What was imported from the first release can still be: `released.txt` has a line for each of its
+modules, with the functions, classes and fields in it and the arguments that each took.
+
+Left out are the programs that run inside a sandbox, which no one imports, and constants.
+"""
+
+import inspect
+from importlib import import_module
+from pathlib import Path
+
+import pytest
+
+from haloforge.runtime.sampling import Draw
+
+LINES = (Path(__file__).parent / "445cfa7" / "names.txt").read_text().splitlines()
+IN_THE_SANDBOX = ("haloforge.verify.function.", "haloforge.verify.spawner")
+
+
+def takes(function, released):
+    """Whether a call that fitted the `released` arguments still fits."""
+    parameters = inspect.signature(function).parameters
+    kinds = inspect.Parameter
+    free = {each.kind for each in parameters.values()}
+    places = [
+        name
+        for name, each in parameters.items()
+        if each.kind in (kinds.POSITIONAL_ONLY, kinds.POSITIONAL_OR_KEYWORD)
+    ]
+    before, _, named = released.partition("*")
+    old = [each.rstrip("=") for each in before.split(",") if each]
+    by_name = [each.rstrip("=") for each in named.lstrip("*").split(",") if each.rstrip("=")]
+    new = [
+        name
+        for name, each in parameters.items()
+        if each.default is kinds.empty
+        and each.kind not in (kinds.VAR_POSITIONAL, kinds.VAR_KEYWORD)
+        and name not in (*old, *by_name)
+    ]
+    rest = kinds.VAR_POSITIONAL in free or places[: len(old)] == old
+    return rest and not new and (kinds.VAR_KEYWORD in free or {*by_name} <= {*parameters})
+
+
+@pytest.mark.parametrize("line", LINES, ids=lambda line: line.split()[0])
+def test_a_released_module(line):
+    name, *members = line.split()
+    if name == "haloforge.__main__":
+        return
+    module, lost = import_module(name), []
+    for member in members:
+        path, bracket, released = member.rstrip(")").partition("(")
+        found = module
+        for part in path.rstrip(":").split("."):
+            fields = getattr(found, "model_fields", getattr(found, "__dataclass_fields__", {}))
+            there = hasattr(found, part) or part in fields or part in _annotated(found)
+            found = getattr(found, part, None)
+        constant = not bracket and not path.endswith(":") and "." not in path
+        if name.startswith(IN_THE_SANDBOX) or (constant and path[0].isupper() and not there):
+            continue
+        if not there or (bracket and callable(found) and not takes(found, released)):
+            lost.append(member)
+    assert lost == []
+
+
+def test_sampling_takes_the_arguments_that_it_took():
+    """Which `sample_and_judge` hands to `Draw`, whatever their names."""
+    released = next(line for line in LINES if line.startswith("haloforge.sampling "))
+    arguments = released.partition("sample_and_judge(session,")[2].partition(")")[0]
+    assert arguments.startswith("policy,") and takes(Draw, arguments)
+
+
+def _annotated(found):
+    return getattr(found, "__annotations__", {})

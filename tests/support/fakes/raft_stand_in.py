@@ -1,0 +1,192 @@
+"""A run of RAFT with stand-ins for sampling, training and scoring."""
+
+import json
+import time
+from itertools import product
+from threading import current_thread, main_thread
+from types import SimpleNamespace
+from typing import NamedTuple
+
+import pytest
+
+from haloforge.config import load_settings
+from haloforge.console.progress import Report
+from haloforge.errors import InfraError
+from haloforge.model.adapter import AdapterInfo, finish_training
+from haloforge.model.policy import resolve_policy
+from haloforge.raft import cycle as loop
+from haloforge.raft import held_out, rollouts
+from haloforge.raft.held_out import HeldOut
+from haloforge.store.layout import STATISTICS
+from haloforge.store.shards import committed_keys
+from tests.support.builders.raft_runs import Row, problem, write_cycle
+from tests.support.builders.results import passing
+from tests.support.observing import unobserved
+
+PROBLEMS = ("p0", "p1")
+SAMPLES = 4  # of each, every other of which passes
+ADAPTERS = [f"cycle_{cycle}_final" for cycle in range(1, 6)]
+FIVE_RATES = pytest.approx([5e-5 * 0.85**before for before in range(5)])
+TRAINED = {"dropped_rows": 0, "steps": 3, "loss_first": 0.9, "loss_last": 0.4}
+TRAINED |= {"trained_tokens": 90, "seconds": 7.5, "restarts": 0}
+
+
+class Training(NamedTuple):
+    """What one training was asked to do; `policy` is the digest of what it began from."""
+
+    cycle: int
+    policy: str
+    rate: float
+    answers: list[str]
+
+
+class Run:
+    """A run of RAFT in `folder`, with what its heavy parts were asked for.
+
+    `scores` are how many of ten held-out samples the start and each cycle pass; lists for several
+    problems.
+    """
+
+    def __init__(self, folder, scores):
+        self.output, self._scores = folder / "run", scores
+        self._problems, base = folder / "problems.jsonl", folder / "base"
+        rows = [problem(name).model_dump_json(exclude_defaults=True) for name in PROBLEMS]
+        self._problems.write_text("\n".join(rows))
+        base.mkdir()
+        (base / "config.json").write_text("{}")
+        self.start = resolve_policy(str(base))
+        self.dies_in = self.benchmark_dies_in = None  # the cycle whose training or scoring does
+        self.dies_after = 10**9  # samples of a cycle
+        self.meets = {}  # by cycle: its training and the sampling ahead wait for each other
+        self.hangs = False  # the sampling ahead, once it dies
+        self.reward = lambda name, index: float(index % 2)
+        self.asked = []  # cycles to sample, with the policy's digest
+        self.drawn = []  # those of them whose samples were not there yet
+        self.trained = []
+        self.scored = []  # folders, with the policy's digest
+        self.records_when_scored = []
+
+    def go(self, **raft):
+        """Runs it, or goes on with it, to its end."""
+        flags = {"prompts": str(self._problems), "samples_per_prompt": SAMPLES, **raft}
+        flags |= {"keep_top_percent": 1.0}
+        session = SimpleNamespace(
+            report=Report(),
+            observer=unobserved(),
+            first_token_at=lambda policy: None,
+            check_memory=lambda policy, *parts: None,
+            tokenizer=lambda base: None,
+        )
+        session.settings = load_settings(None, {f"raft.{key}": flags[key] for key in flags})
+        with session.report.open():
+            return loop.raft(session, self.start, self.output)
+
+    @property
+    def adapters(self):
+        return sorted(path.name for path in self.output.glob("cycle_*_final*"))
+
+    @property
+    def records(self):
+        path = self.output / STATISTICS
+        return list(json.loads(path.read_text())) if path.exists() else []
+
+    @property
+    def best(self):
+        link = self.output / held_out.BEST
+        return link.resolve(strict=True).name if link.is_symlink() else None
+
+    def digest_after(self, cycle):
+        """Of the policy that the next cycle begins from."""
+        return resolve_policy(str(self.output / f"cycle_{cycle}_final")).digest
+
+    def draw_and_judge(self, session, draw):
+        """Commits the samples that are not there yet, but `dies_after` so many."""
+        cycle, policy = draw.cycle, draw.policy.digest
+        self.asked.append((cycle, policy))
+        there = set(committed_keys(draw.folder))
+        names = [each.problem_id for each in draw.problems if each.problem_id in draw.only]
+        indices = range(draw.first, draw.first + draw.samples)
+        left = [each for each in product(names, indices) if each not in there]
+        if not left:
+            return
+        self.drawn.append(cycle)
+        ahead = current_thread() is not main_thread()
+        stops = self.dies_after - len(there) < len(left) and (ahead or not self.meets)
+        left = left[: self.dies_after - len(there)] if stops else left
+        rows = [Row(name, n, self.reward(name, n), policy=policy) for name, n in left]
+        write_cycle(draw.folder.parent, cycle, rows)
+        if ahead and cycle - 1 in self.meets:
+            self.meets[cycle - 1].wait(10)
+        while stops and self.hangs:
+            time.sleep(0.01)
+        if stops:
+            raise InfraError("a node died")
+
+    def update_policy(self, session, policy, rows, target, settings, **told):
+        """Leaves an adapter's folder without weights."""
+        cycle, base = told["cycle"], policy.base
+        if cycle in self.meets:
+            self.meets[cycle].wait(10)
+        if cycle == self.dies_in:
+            raise InfraError("the workers died")
+        answers = [row["messages"][-1]["content"] for row in rows]
+        self.trained.append(Training(cycle, policy.digest, settings.learning_rate, answers))
+        work = target.with_name(f"{target.name}.training")
+        work.mkdir()
+        (work / "adapter_config.json").write_text(json.dumps({"r": cycle}))
+        fields = {"base": base.name, "base_public_id": base.public_id, "base_digest": base.digest}
+        training = {"rows": len(rows), **TRAINED, **told["facts"]}
+        info = AdapterInfo(
+            **fields, stage="raft", parent=policy.digest, chat_template="", training=training
+        )
+        finish_training(work, target, base, info, "A card.\n")
+
+    def benchmark(self, session, policy, output, settings, on_card, like):
+        """What the scores say of the cycle whose folder this is in."""
+        if output.parent.name == f"cycle_{self.benchmark_dies_in}":
+            raise InfraError("an engine died")
+        name = str(output.relative_to(self.output))
+        self.scored.append((name, policy.digest))
+        self.records_when_scored.append(len(self.records))
+        cycle = 0 if name == "start_eval" else int(name.split("/")[0].removeprefix("cycle_"))
+        score = self._scores[cycle]
+        return passing(score if isinstance(score, list) else [score], 10)
+
+
+def beginning(tmp_path, monkeypatch):
+    """Makes a run with these scores. Selection is a task of Ray's else; here it is a call."""
+    task = SimpleNamespace(
+        get_runtime_context=lambda: SimpleNamespace(get_node_id=lambda: "0" * 56),
+        remote=lambda **options: lambda function: SimpleNamespace(remote=function),
+    )
+    monkeypatch.setenv("HALOFORGE_CACHE", str(tmp_path / "cache"))
+    monkeypatch.setattr(loop, "ray", task)
+    monkeypatch.setattr(loop, "call", lambda results, failed: results)
+
+    def begin(*scores):
+        run = Run(tmp_path, scores)
+        monkeypatch.setattr(rollouts, "draw_and_judge", run.draw_and_judge)
+        monkeypatch.setattr(loop, "update_policy", run.update_policy)
+        monkeypatch.setattr(held_out, "benchmark", run.benchmark)
+        return run
+
+    return begin
+
+
+def said(capsys):
+    return " ".join(capsys.readouterr().err.split())
+
+
+def watched(run, results, monkeypatch, **raft):
+    """What watches a run whose start and cycles have these results, and where it keeps each."""
+    folders, left = [], iter(results)
+
+    def benchmark(session, policy, output, settings, on_card, like):
+        assert not on_card
+        folders.append(output)
+        return next(left)
+
+    monkeypatch.setattr(held_out, "benchmark", benchmark)
+    flags = {"raft.eval_prompts": "x.jsonl"} | {f"raft.{name}": each for name, each in raft.items()}
+    session = SimpleNamespace(settings=load_settings(None, flags), report=Report())
+    return HeldOut(session, run), folders

@@ -1,0 +1,147 @@
+"""A run that gives every metric a value: `python -m tests.support.watched_run MODEL FOLDER`.
+
+SFT on a tiny model, then a cycle of RAFT up to its training, in one observed run: real Ray, a real
+training, real verifier actors. Engines alone are stand-ins, which know their answers beforehand.
+One of them dies on the way, and the verifier, one of its own, fails at a problem, so that some
+samples have no verdict.
+"""
+
+import os
+import sys
+import time
+from itertools import cycle
+from pathlib import Path
+from typing import Any
+
+import ray
+
+from haloforge.config import load_settings
+from haloforge.errors import HaloforgeError
+from haloforge.model.policy import Policy
+from haloforge.raft.cycle import raft
+from haloforge.rollout.engine import Prompt
+from haloforge.rollout.pool import name_of
+from haloforge.runtime.session import Session
+from haloforge.stages.sft import sft
+from tests.support.fakes.sleeping_engine import SleepingEngine, pool_of
+from tests.support.runs import jsonl
+
+PROBLEMS, SAMPLES, HELD_OUT = 4, 12, 2
+ENGINES = 2
+LAST_S = 4.0
+"""So long Ray stays for the last values to be taken; they leave it once a second."""
+_SLEEP_MS, _DIES_AT = 300, 10
+_ANSWERS = ("```python\nprint(42)\n```", "```python\nprint(41)\n```", "```python\nprint(\n```", "?")
+
+
+_VERIFIER = """
+from haloforge.verify.own import BoxedRunner, Judgement, Outcome, Problem
+
+class Prints42:
+    def judge(self, code: str, problem: Problem, sandbox: BoxedRunner) -> Judgement:
+        if problem.problem_id == "train0":
+            raise KeyError("its data is gone")
+        result = sandbox.run(["/usr/bin/python3", "-I", "answer.py"], {"answer.py": code.encode()})
+        right = result.clean and result.stdout == b"42\\n"
+        return Judgement(Outcome.PASSED if right else Outcome.WRONG_ANSWER)
+"""
+
+
+class AnsweringEngine(SleepingEngine):
+    """Gives one answer after the other; its first life ends in the middle, where it is `mortal`."""
+
+    def __init__(self, mortal):
+        super().__init__()
+        again = ray.get_runtime_context().was_current_actor_reconstructed
+        self._mortal = mortal and not again
+        self._answers, self._asked = cycle(_ANSWERS), 0
+
+    @ray.method(max_task_retries=-1)
+    async def ready(self) -> None:
+        pass
+
+    @ray.method(max_task_retries=-1)
+    async def facts(self) -> dict[str, Any]:
+        return await super().facts()
+
+    @ray.method(max_task_retries=-1)
+    async def set_policy(self, policy: Policy) -> float:
+        return 0.0
+
+    async def stop(self):
+        pass
+
+    async def generate(self, prompt, sampling, policy):
+        self._asked += 1
+        if self._mortal and self._asked == _DIES_AT:
+            os._exit(1)
+        answer = await super().generate(Prompt([_SLEEP_MS]), sampling, policy)
+        return {**answer, "completion": next(self._answers), "policy": policy.digest}
+
+
+class WatchedSession(Session):
+    """With such engines."""
+
+    def _start_engines(self, policy):
+        actor = ray.remote(AnsweringEngine)
+        options = {"num_cpus": 0, "max_concurrency": 100, "max_restarts": 1}
+        engines = [
+            actor.options(name=name_of(rank), **options).remote(mortal=rank == 0)
+            for rank in range(ENGINES)
+        ]
+        self._pool_base = policy.base
+        return pool_of(engines)
+
+
+def settings_of(model, folder):
+    """The run's, with its data written to `folder`."""
+
+    def problems(name, number):
+        test = {"stdin": "", "stdout": "42\n"}
+        row = {"language": "python", "judge": "stdio", "tests": [test]}
+        return [{"problem_id": f"{name}{n}", "prompt": f"{name} {n}", **row} for n in range(number)]
+
+    train = problems("train", PROBLEMS)
+    (folder / "own.py").write_text(_VERIFIER)
+    turns = [
+        [{"role": "user", "content": f"{n}?"}, {"role": "assistant", "content": f"answer {n}"}]
+        for n in range(16)
+    ]
+    return load_settings(
+        None,
+        {
+            "model": model,
+            "ray.num_cpus": 2,
+            "observe.every_s": 1,
+            "verify.verifier": f"{folder / 'own.py'}:Prints42",
+            "train.workers": 1,
+            "train.batch_size": 4,
+            "train.epochs": 1,
+            "train.max_length": 128,
+            "sft.data": str(jsonl(folder / "sft.jsonl", ({"messages": turn} for turn in turns))),
+            "sft.validation": 0.25,
+            "raft.prompts": str(jsonl(folder / "train.jsonl", train)),
+            "raft.samples_per_prompt": SAMPLES,
+            "raft.min_samples": 10_000,  # what ends the run before a second training
+            "raft.eval_prompts": str(jsonl(folder / "test.jsonl", problems("test", HELD_OUT))),
+        },
+    )
+
+
+def main(model, folder):
+    """Does the run in `folder / "run"`."""
+    settings, run = settings_of(model, folder), folder / "run"
+    with WatchedSession(settings) as session:
+        session.observer.enter(run, "pipeline", settings.model_dump(mode="json"))
+        session.observer.stage("sft")
+        tuned = sft(session, session.policy(None), run / "sft")
+        session.observer.stage("raft")
+        try:
+            raft(session, tuned, run / "raft")
+        except HaloforgeError as error:
+            print(error)
+        time.sleep(LAST_S)
+
+
+if __name__ == "__main__":
+    main(sys.argv[1], Path(sys.argv[2]))

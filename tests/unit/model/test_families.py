@@ -1,0 +1,220 @@
+"""Each family is planned, rendered, adapted and merged as its own checkpoint requires."""
+
+import json
+import re
+import shutil
+from importlib.resources import files
+
+import pytest
+import transformers
+from safetensors.torch import load_file, save_file
+
+from haloforge.config import Settings
+from haloforge.errors import InputError, ResourceError
+from haloforge.model.adapter import AdapterInfo
+from haloforge.model.architecture import text_values
+from haloforge.model.card import model_card
+from haloforge.model.layout import as_stored, tensor_files
+from haloforge.model.lora import Update
+from haloforge.model.policy import resolve_policy
+from haloforge.model.scoring import score_tokens
+from haloforge.model.tokenizer import load_tokenizer, tokenizer_folder
+from haloforge.plan.shape import shape_of
+from haloforge.rollout.engine import block_is_open, reasons_in_marks
+from haloforge.rollout.vllm_failures import require_cpu_kernels
+from haloforge.tasks import chat
+from haloforge.train.loss import rows_stay_apart
+from haloforge.train.targets import described
+from haloforge.verify.extract import extract
+from tests.support.builders.adapters import rename_layers
+from tests.support.builders.families import (
+    ANSWER,
+    FAMILIES,
+    HARMONY,
+    make_adapter,
+    make_family,
+    make_tokenizer,
+)
+
+TALK = [{"role": "user", "content": "Print 7."}, {"role": "assistant", "content": ANSWER}]
+TOKENS = list(range(40, 72))
+
+
+@pytest.fixture(scope="module")
+def base(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("families")
+    return lambda name: (
+        folder / name if (folder / name).is_dir() else make_family(name, folder / name)
+    )
+
+
+def plain(folder):
+    return transformers.AutoModelForCausalLM.from_pretrained(folder, dtype="float32").eval()
+
+
+@pytest.mark.parametrize("name", FAMILIES)
+def test_an_answer_is_trained_as_the_model_would_write_it(name, base):
+    form, tokenizer = FAMILIES[name][2], load_tokenizer(base(name))
+    ids, trained = chat.encode_example(tokenizer, TALK, 999)
+    learned = tokenizer.decode([each for each, counts in zip(ids, trained, strict=True) if counts])
+    assert learned == form.answer[0].removeprefix(form.asks) + ANSWER + form.stops[-1]
+    assert (ids[0] == tokenizer.bos_token_id) == bool(form.bos)
+    assert ids[-1] in chat.end_of_turn_ids(tokenizer)
+    start = chat.render_prompt(tokenizer, TALK[:1], "```python\n")
+    ids, trained = chat.encode_example(tokenizer, TALK, 999, "```python\n")
+    assert ids[: trained.index(True)] == start
+
+
+@pytest.mark.parametrize("name", FAMILIES)
+def test_the_language_model_is_adapted_and_merged_in_the_checkpoint_s_layout(name, base, tmp_path):
+    folder, adapter, merged = base(name), tmp_path / "adapter", tmp_path / "merged"
+    model = make_adapter(folder, adapter)
+    names = load_file(adapter / "adapter_model.safetensors")
+    assert not [key for key in names if re.search(r"vis|expert|router|\.gate\.|lm_head", key)]
+    size = shape_of(Settings(model=str(folder))).size
+    assert size.trained == sum(tensor.numel() for tensor in names.values())
+    assert size.adapted.startswith("LoRA on ") and "o_proj" in size.adapted
+    assert Update.of(folder, adapter).complete
+    resolve_policy(str(adapter)).merge_into(merged, "fp32")
+    assert score_tokens(plain(merged), TOKENS) == pytest.approx(
+        score_tokens(model, TOKENS), abs=1e-3
+    )
+    assert tensor_files(merged).keys() == tensor_files(folder).keys()
+    assert (merged / "preprocessor_config.json").exists() == ("vision_config" in FAMILIES[name][1])
+    for_vllm = load_file(as_stored(folder, adapter, name) / "adapter_model.safetensors")
+    stored = {re.sub(r"^base_model.model.|.lora_.", "", key) for key in for_vllm}
+    assert stored <= tensor_files(folder).keys()
+
+
+def test_named_experts_are_adapted_without_dropout(base, tmp_path):
+    named = ["q_proj", "gate_proj", "up_proj", "down_proj"]
+    model = make_adapter(base("qwen3-moe"), tmp_path / "adapter", target_modules=named)
+    assert described(model) == "LoRA on q_proj, experts"
+    resolve_policy(str(tmp_path / "adapter")).merge_into(tmp_path / "merged", "fp32")
+    merged = score_tokens(plain(tmp_path / "merged"), TOKENS)
+    assert merged == pytest.approx(score_tokens(model, TOKENS), abs=1e-3)
+
+
+def test_named_layers_of_a_vision_tower_are_left_alone(base, tmp_path):
+    model = make_adapter(base("gemma3"), tmp_path, target_modules=["q_proj"])
+    assert described(model) == "LoRA on q_proj; not the vision tower"
+
+
+def test_an_earlier_adapter_s_idle_tower_is_kept_from_vllm(base, tmp_path):
+    make_adapter(base("gemma3"), tmp_path)
+    tensors = load_file(tmp_path / "adapter_model.safetensors")
+    tower = "base_model.model.model.vision_tower.encoder.layers.0.mlp.fc1"
+    idle = {f"{tower}.lora_{part}.weight": 0 * next(iter(tensors.values())) for part in "AB"}
+    save_file(tensors | idle, tmp_path / "adapter_model.safetensors")
+    copy = as_stored(base("gemma3"), tmp_path, "earlier")
+    assert len(load_file(copy / "adapter_model.safetensors")) == len(tensors)
+    assert Update.of(base("gemma3"), tmp_path).complete
+
+
+def test_an_adapter_that_matches_no_layer_is_refused(base, tmp_path):
+    make_adapter(base("qwen3"), tmp_path)
+    with pytest.raises(InputError, match="none of its layers"):
+        as_stored(base("qwen3"), rename_layers(tmp_path), "renamed")
+
+
+@pytest.mark.parametrize(
+    ("name", "packs"), [("qwen3", True), ("qwen3-moe", True), ("qwen3-next", False)]
+)
+def test_a_mixture_s_rounding_is_no_leak(name, packs, base):
+    assert rows_stay_apart(plain(base(name))) == packs
+
+
+@pytest.mark.parametrize(
+    ("config", "reason"),
+    [
+        ({"model_type": "mistral3"}, "no causal language model of the type 'mistral3'; use"),
+        ({"model_type": "of-tomorrow"}, "not a config.json that transformers knows"),
+        ({"model_type": "qwen3", "quantization_config": {"quant_method": "fp8"}}, r"\(fp8\)"),
+    ],
+)
+def test_what_cannot_be_trained_is_refused_in_a_line(config, reason, tmp_path):
+    (tmp_path / "config.json").write_text(json.dumps(config))
+    with pytest.raises(InputError, match=reason) as refused:
+        shape_of(Settings(model=str(tmp_path)))
+    assert "\n" not in str(refused.value) and len(str(refused.value)) < 450
+
+
+@pytest.mark.parametrize(
+    ("name", "adapters", "way_out"),
+    [("glm4-moe", True, "merge it"), ("qwen3.5", False, "rollout.upcast_on_cpu=false")],
+)
+def test_what_vllm_lacks_on_a_cpu_is_refused_before_it_starts(name, adapters, way_out, base):
+    config = text_values(base(name))
+    with pytest.raises(ResourceError, match=f"on this CPU .*{way_out}"):
+        require_cpu_kernels(config, "float32", adapters, "merge it")
+    require_cpu_kernels(config, "bfloat16", False)
+
+
+def test_mistral_s_own_tokenizer_file_is_passed_over(base, tmp_path, monkeypatch):
+    monkeypatch.setenv("HALOFORGE_CACHE", str(tmp_path / "cache"))
+    folder = shutil.copytree(base("mistral"), tmp_path / "devstral")
+    shutil.copy(str(files("mistral_common") / "data/tekken_240911.json"), folder / "tekken.json")
+    assert chat.render(load_tokenizer(folder), TALK[:1], True) == "<s>[INST]Print 7.[/INST]"
+    for_vllm = transformers.AutoTokenizer.from_pretrained(tokenizer_folder(folder, "devstral"))
+    assert for_vllm.encode("[INST]7") == load_tokenizer(folder).encode("[INST]7")
+    (folder / "chat_template.jinja").unlink()
+    with pytest.raises(InputError, match=r"only in Mistral's tekken\.json"):
+        load_tokenizer(folder)
+
+
+def test_a_template_s_options_are_defaults_that_are_saved_with_it(base, tmp_path):
+    template = "{{ 'fast' if enable_thinking is false else 'slow' }}"
+    tokenizer = load_tokenizer(base("qwen3"), template, {"enable_thinking": False})
+    tokenizer.save_pretrained(tmp_path)
+    saved = load_tokenizer(tmp_path)
+    assert chat.render(saved, TALK, True) == "fast"
+    assert saved.apply_chat_template(TALK, tokenize=False, enable_thinking=True) == "slow"
+    assert chat.render(load_tokenizer(tmp_path, None, {"enable_thinking": True}), TALK, 1) == "slow"
+    with pytest.raises(InputError, match=r"chat_template_kwargs\.thinks: .* no such variable"):
+        load_tokenizer(tmp_path, None, {"thinks": True})
+    policy = resolve_policy(str(base("qwen3")))
+    assert policy.with_template_options({"enable_thinking": False}).identity != policy.identity
+
+
+@pytest.mark.parametrize(
+    ("opening", "closing"),
+    [
+        ("<|channel|>analysis<|message|>", "<|end|><|start|>assistant<|channel|>final<|message|>"),
+        ("analysis", "assistantfinal"),
+        ("<|channel>thought\n", "<channel|>"),
+    ],
+)
+def test_a_draft_in_a_channel_is_not_the_answer(opening, closing):
+    draft = f"{opening}Try\n```python\nprint(1)\n```\n"
+    assert block_is_open(draft) and extract(draft, "python") is None
+    whole = f"{draft}No.{closing}{ANSWER}\n"
+    assert not block_is_open(whole) and extract(whole, "python").code.strip() == "print(7)"
+
+
+def test_reasoning_is_trained_in_the_template_s_own_channel():
+    tokenizer = make_tokenizer(HARMONY)
+    thoughts = "<|start|>assistant<|channel|>analysis<|message|>{{ m.thinking }}<|end|>"
+    is_answer = "{% if m.role == 'assistant' %}"
+    tokenizer.chat_template = HARMONY.template.replace(is_answer, is_answer + thoughts)
+    own = f"<|channel|>analysis<|message|>Hm.<|end|>{HARMONY.answer[0]}{ANSWER}"
+    for content in (f"<think>\nHm.\n</think>\n\n{ANSWER}", own):
+        ids, trained = chat.encode_example(
+            tokenizer, [TALK[0], {**TALK[1], "content": content}], 999
+        )
+        assert tokenizer.decode(ids[trained.index(True) :]) == f"{own}<|return|>"
+    assert reasons_in_marks(tokenizer)
+    assert not reasons_in_marks(make_tokenizer(FAMILIES["qwen3"][2]))
+
+
+@pytest.mark.parametrize("name", ["qwen3.5", "glm4-moe"])
+def test_the_card_s_example_gives_the_trainer_s_log_probabilities(name, base, tmp_path):
+    model = make_adapter(base(name), tmp_path)
+    load_tokenizer(base(name)).save_pretrained(tmp_path)
+    known = {"base": str(base(name)), "base_public_id": name, "base_digest": "0"}
+    training = {"rows": 1, "trained_tokens": 1, "steps": 1, "loss_first": 1, "loss_last": 1}
+    info = AdapterInfo(**known, stage="sft", parent="", chat_template="", training=training)
+    [example] = re.findall(r"```python\n(.*?)```", model_card(info, "", None), re.S)
+    names = {}
+    exec(example.replace("FOLDER", str(tmp_path)), names)
+    found = score_tokens(names["model"].eval(), TOKENS)
+    assert found == pytest.approx(score_tokens(model, TOKENS), abs=1e-3)

@@ -1,0 +1,159 @@
+"""Later attempts through sampling itself, with stand-ins for engines and verifiers."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from haloforge.config import load_settings
+from haloforge.console.progress import Report
+from haloforge.errors import InfraError
+from haloforge.placement import Fleet
+from haloforge.rollout.settings import sampling_of
+from haloforge.runtime import coordinators, repairing, sampling
+from haloforge.schema import Outcome
+from haloforge.store.repairs import REPAIRS, attempt_folder, read_repairs
+from haloforge.store.shards import read_judged
+from tests.support.builders.raft_runs import Row, problem, stored, tables
+from tests.support.builders.results import POLICY
+from tests.support.observing import unobserved
+
+PROBLEMS = [problem("a"), problem("b")]
+LOST = ("b", 0)
+RIGHT = {("a", 1), ("b", 2), ("a", 4), ("b", 3), ("a", 5)}
+
+
+class Machine:
+    """Engines that stop after `left` samples, and verifiers; `prompts` has what was asked."""
+
+    def __init__(self, folder, monkeypatch):
+        self.folder, self.left, self.prompts = folder, 99, {}
+        self.lost = {LOST}
+        pool = SimpleNamespace(
+            engines=[None],
+            max_num_seqs=4,
+            note_first_token=lambda: None,
+            new_restarts=lambda: 0,
+        )
+        self.session = SimpleNamespace(
+            settings=load_settings(None, {}),
+            report=Report(),
+            observer=unobserved(),
+            tokenizer=lambda base: None,
+            engines=lambda policy: pool,
+            fleet=Fleet(1, 1, 1.0),
+        )
+        stand_ins = {
+            "ray": SimpleNamespace(put=lambda value: value),
+            "opened_reasoning": lambda tokenizer: "",
+            "render_prompt": lambda tokenizer, turns, start: [turns[-1]["content"]],
+            "judge_each": self.judged_again,
+        }
+        for name, value in stand_ins.items():
+            monkeypatch.setattr(sampling, name, value)
+        for name, value in {
+            "ray": stand_ins["ray"],
+            "rollout_stage": lambda numbers, pool, requests, *others: (numbers, requests),
+            "judged_tables": self.judged,
+        }.items():
+            monkeypatch.setattr(coordinators, name, value)
+        monkeypatch.setattr(repairing, "render_prompt", stand_ins["render_prompt"])
+
+    def go(self, attempts=3):
+        """Samples the first answers and the later ones, or resumes that."""
+        options = 3, sampling_of(self.session.settings.rollout), "run", 1, self.folder, "cycle 1"
+        with self.session.report.open():
+            sampling.sample_and_judge(self.session, POLICY, PROBLEMS, *options)  # as released
+            draw = sampling.Draw(POLICY, PROBLEMS, *options)
+            repairing.repair_and_judge(self.session, draw, attempts)
+
+    def judged(self, verify, fleet, sampled, *others):
+        numbers, requests = sampled
+        for number in numbers.tolist():
+            if not self.left:
+                raise InfraError("the engines are gone")
+            self.left -= 1
+            asked = requests.sample(number)
+            key = asked["problem_id"], asked["index"]
+            assert key not in self.prompts, "sampled twice"
+            self.prompts[key] = requests.prompt(number).token_ids[0]
+            sample, verdict = self.verdict(key)
+            assert sample["sample_id"] == asked["sample_id"]
+            yield tables(sample | asked, verdict)
+
+    def verdict(self, key):
+        lost = Outcome.INFRA_ERROR if key in self.lost else None
+        return stored(Row(*key, 1.0 if key in RIGHT else 0.7, outcome=lost), 1)
+
+    def judged_again(self, session, title, verify, problems, rows, total):
+        for row in rows():
+            yield row, self.verdict((row["problem_id"], row["index"]))[1]
+
+    def attempt(self, number):
+        """The parent of each sample, by problem and index."""
+        rows = [row.sample for row in read_judged(attempt_folder(self.folder, number))]
+        found = {(row["problem_id"], row["index"]): row["parent"] for row in rows}
+        assert len(found) == len(rows)
+        return found
+
+
+@pytest.fixture
+def machine(tmp_path, monkeypatch):
+    return Machine(tmp_path, monkeypatch)
+
+
+def id_of(*key):
+    return stored(Row(*key, 1.0), 1)[0]["sample_id"]
+
+
+SECOND = {("a", 3): id_of("a", 0), ("a", 4): id_of("a", 2), ("b", 3): id_of("b", 1)}
+
+
+def test_each_failed_answer_gets_another_until_one_is_right(machine):
+    machine.go()
+    assert machine.attempt(2) == SECOND
+    assert machine.attempt(3) == {("a", 5): id_of("a", 3)}
+    assert machine.prompts[("a", 0)] == "Do a."
+    assert machine.prompts[("a", 3)].startswith("Your program gives a wrong answer")
+    assert not attempt_folder(machine.folder, 4).exists()
+
+
+@pytest.mark.parametrize("stops_after", [6, 7, 8, 9])
+def test_it_resumes_in_the_middle_of_an_attempt(machine, stops_after):
+    machine.left = stops_after
+    with pytest.raises(InfraError, match="the engines are gone"):
+        machine.go()
+    machine.left = 99
+    machine.lost = set()  # judged again, it is a wrong answer that no attempt repairs any more
+    machine.go()
+    assert len(list(read_judged(machine.folder))) == 6
+    assert machine.attempt(2) == SECOND
+    assert machine.attempt(3) == {("a", 5): id_of("a", 3)}
+    assert len(machine.prompts) == 10
+    machine.go()
+    assert len(machine.prompts) == 10, "all are there"
+
+
+def test_an_attempt_whose_repairs_are_corrupt_is_made_anew(machine):
+    machine.go()
+    (attempt_folder(machine.folder, 2) / REPAIRS).write_bytes(b"PAR1")
+    for key in [("a", 3), ("a", 4), ("b", 3), ("a", 5)]:
+        del machine.prompts[key]
+    machine.go()
+    assert machine.attempt(2) == SECOND
+    assert machine.attempt(3) == {("a", 5): id_of("a", 3)}
+    archived = sorted(each.name for each in machine.folder.glob("*.old-1"))
+    assert archived == ["attempt_2.old-1", "attempt_3.old-1"]
+
+
+def test_no_attempt_follows_one_that_the_budget_ended(machine, monkeypatch):
+    monkeypatch.setattr(repairing, "draw_and_judge", lambda *_: True)
+    machine.go()
+    assert len(read_repairs(attempt_folder(machine.folder, 2))) == 3
+    assert not attempt_folder(machine.folder, 3).exists()
+
+
+def test_nothing_follows_where_nothing_failed(machine, monkeypatch):
+    monkeypatch.setattr(machine, "verdict", lambda key: stored(Row(*key, 1.0), 1))
+    machine.go()
+    assert read_repairs(attempt_folder(machine.folder, 2)) == []
+    assert len(machine.prompts) == 6

@@ -1,0 +1,127 @@
+"""What a session tells its engines, and its user about them."""
+
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from haloforge.config import load_settings
+from haloforge.errors import ResourceError
+from haloforge.model.bases import Base
+from haloforge.model.policy import Policy
+from haloforge.placement import Cluster, place
+from haloforge.runtime.session import Session
+from tests.support.fakes.sleeping_engine import pool_of
+
+BASE = Base("base", "base", Path("base"), "base")
+POLICY = Policy("tuned", BASE, None, "tuned")
+
+
+@pytest.mark.parametrize(("gpus", "sleeps"), [(0, 0), (1, 1), (2, 0)])
+def test_engines_rest_only_where_they_share_gpus(gpus, sleeps):
+    session, slept = Session(load_settings()), list[int]()
+    session._placement = place(Cluster(8, gpus, 8), 1)
+    session.rest_engines()  # none was started
+    session._pool = SimpleNamespace(engines=[None], sleep=lambda: slept.append(1))
+    session.rest_engines()
+    assert len(slept) == sleeps
+
+
+def test_an_engine_that_is_lost_is_told(capsys):
+    session = Session(load_settings(assignments=["ray.check_memory=false"]))
+
+    class Pool:
+        engines: list[Any] = ["first", "second"]
+
+        def set_policy(self, policy):
+            self.engines.remove("first")
+            return 0.0
+
+    session._pool, session._pool_base = Pool(), BASE
+    session.engines(POLICY)
+    assert "1 of 2 died and are not restarted" in capsys.readouterr().err
+
+
+@pytest.fixture
+def eight_gpus(monkeypatch):
+    """A session on a node of eight GPUs, as Ray describes it."""
+    node = {"CPU": 96.0, "GPU": 8.0}
+    monkeypatch.setattr("haloforge.runtime.nodes.living", lambda: [node])
+    monkeypatch.setattr("ray.cluster_resources", lambda: node)
+    return lambda *assignments: Session(load_settings(assignments=assignments))
+
+
+def test_a_line_says_how_the_gpus_are_used(eight_gpus):
+    said = eight_gpus()._shares(pool_of([None], 1024))
+    assert said.startswith(
+        "placement: 8 engines, each for 1,024 answers at once, and 8 trainers take turns on 8 "
+        "GPUs; up to 80 verifiers on 96 CPUs; training steps of up to 64 rows, which fill the GPUs"
+    )
+    small = eight_gpus("train.batch_size=4")._shares(pool_of([None], 1024))
+    assert small.endswith("with the GPUs (4 of them wait while it trains), which 64 would fill")
+    apart = eight_gpus("train.batch_size=64", "rollout.placement=disaggregated")
+    assert apart._shares(pool_of([None], 256)) == (
+        "placement: 4 engines, each for 256 answers at once, and 4 trainers divide 8 GPUs; up to "
+        "80 verifiers on 96 CPUs"
+    )
+
+
+def test_trainers_without_engines_book_whole_gpus(eight_gpus):
+    """Two fit on a GPU otherwise, and others stay empty."""
+    session = eight_gpus()
+    assert session.room_for_trainers().gpus_per_trainer == 1
+    session._pool = SimpleNamespace(alive=lambda: 8)
+    assert session.room_for_trainers().gpus_per_trainer < 1
+
+
+def test_where_engines_were_lost_all_begin_again(eight_gpus):
+    """Ray would put two trainers on a GPU without an engine."""
+    session, stopped = eight_gpus(), []
+    pool = SimpleNamespace(engines=[None] * 8, sleep=lambda: None, stop=lambda: stopped.append(1))
+    session._pool = pool
+    session.rest_engines()
+    assert session._pool is pool
+    pool.engines.pop()
+    session.rest_engines()
+    assert session._pool is None and stopped
+    assert session.room_for_trainers().gpus_per_trainer == 1
+
+
+def test_engines_take_adapters_up_to_the_rank_that_they_started_with(tmp_path):
+    session = Session(load_settings(assignments=["rollout.policy_swap=lora"]))
+    session._pool_base, session._lora_rank = BASE, 16
+    for rank in (16, 64):
+        (tmp_path / "adapter_config.json").write_text(f'{{"r": {rank}}}')
+        assert session._fits(Policy("tuned", BASE, tmp_path, "tuned")) == (rank == 16)
+
+
+def test_engines_that_sft_does_not_start_take_no_memory(eight_gpus, monkeypatch):
+    session, asked = eight_gpus(), []
+    monkeypatch.setattr(session._nodes, "check_memory", lambda place, *_: asked.append(place))
+    session.check_memory(POLICY, "trainers")
+    session.check_memory(POLICY, "engines", "trainers")
+    session.check_memory(POLICY, "engines", "trainers")
+    kinds = [(place.engines, place.engines_sleep, place.gpus_per_trainer) for place in asked]
+    assert kinds == [(0, False, 1.0), (8, True, 0.4)]
+
+
+def test_a_benchmark_has_all_gpus(eight_gpus, monkeypatch):
+    settings = load_settings(assignments=["rollout.tensor_parallel=8"])
+    session = Session(settings, trains=False)
+    assert (session.placement.engines, session.placement.gpus_per_engine) == (1, 8)
+    assert session._shares(pool_of([None], 256)) == (
+        "placement: 1 engine for 256 answers at once, on 8 GPUs; up to 80 verifiers on 96 CPUs"
+    )
+    with pytest.raises(ResourceError, match=r"9 GPUs, Ray has 8: lower .* or train.workers$"):
+        _ = Session(settings).placement
+
+
+def test_verifiers_begin_with_as_many_as_were_needed(eight_gpus):
+    session = eight_gpus()
+    assert session.fleet.min_actors == 1
+    session.verifiers = 70
+    assert (session.fleet.min_actors, session.fleet.max_actors) == (70, 80)
+    few = eight_gpus("verify.max_actors=4")
+    few.verifiers = 70
+    assert (few.fleet.min_actors, few.fleet.max_actors) == (4, 4)

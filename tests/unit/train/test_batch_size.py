@@ -1,0 +1,73 @@
+"""A batch that is not set fills the GPUs where the rows are many, and stays when work resumes."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from haloforge.console.progress import Report
+from haloforge.errors import InfraError
+from haloforge.placement import Cluster, place
+from haloforge.runtime import update
+from haloforge.train.settings import TrainSettings
+from haloforge.train.trainer import RUN_ID
+from tests.support.observing import unobserved
+
+
+def on(gpus, trainers=None):
+    return place(Cluster(12 * gpus or 8, gpus, 8), trainers=trainers)
+
+
+@pytest.mark.parametrize(
+    ("rows", "gpus", "given", "batch", "workers"),
+    [
+        (10_000, 0, {"workers": 2}, 8, 2),
+        (10_000, 1, {}, 8, 1),
+        (10_000, 8, {}, 64, 8),
+        (10_000, 8, {"epochs": 1}, 48, 8),
+        (10_000, 8, {"batch_size": 8}, 8, 8),
+        (100, 8, {}, 8, 8),
+        (100, 128, {}, 8, 8),
+        (100, 128, {"zero_stage": 3}, 8, 128),
+        (100, 128, {"workers": 16}, 8, 16),
+        (10**6, 128, {}, 1024, 128),
+    ],
+)
+def test_it_follows_from_rows_and_gpus(rows, gpus, given, batch, workers):
+    found = update.fitted(TrainSettings(**given), rows, on(gpus, given.get("workers")))
+    assert (found.batch_size, found.workers) == (batch, workers)
+
+
+@pytest.fixture
+def stopped(tmp_path, monkeypatch):
+    """Begins a training on so many GPUs, which stops at once; returns its batch."""
+
+    def train(rows, base, adapter, work, settings, *_):
+        work.mkdir(exist_ok=True)
+        (work / RUN_ID).touch()
+        raise InfraError(str(settings.batch_size))
+
+    def begin(gpus):
+        session = SimpleNamespace(report=Report(), observer=unobserved())
+        session.ran_out_of_memory, session.gpu_memory_gb = False, lambda: None
+        session.rest_engines, session.room_for_trainers = lambda: None, lambda: on(gpus)
+        session.told_adapted, session.tokenizer = True, lambda _: None
+        policy = SimpleNamespace(base=SimpleNamespace(path=None), adapter=None)
+        rows, target = [{}] * 10_000, tmp_path / "final"
+        with pytest.raises(InfraError) as raised:
+            update.update_policy(session, policy, rows, target, TrainSettings(), "sft", "")
+        return int(str(raised.value))
+
+    monkeypatch.setattr(update, "train", train)
+    monkeypatch.setattr(update, "ensure_template", lambda _: "")
+    monkeypatch.setattr(update, "places_of", lambda *_: None)
+    return begin
+
+
+def test_it_is_told_and_kept_on_fewer_gpus(stopped, capsys):
+    assert stopped(8) == 64
+    assert "train sft: steps of 64 rows on 8 workers" in capsys.readouterr().err
+    assert stopped(2) == 64
+
+
+def test_it_is_kept_on_more_gpus(stopped):
+    assert (stopped(1), stopped(8)) == (8, 8)

@@ -1,0 +1,267 @@
+"""Each objective does as its paper and TRL have it, on the same tokens and log-probabilities."""
+
+from collections import defaultdict
+from types import SimpleNamespace
+
+import numpy as np
+import pytest
+import torch
+from peft import PeftModel
+from ray import cloudpickle
+from torch.nn.functional import cross_entropy
+
+from haloforge.config import load_settings
+from haloforge.errors import InfraError, InputError
+from haloforge.raft.cycle import raft_objective, raft_sampling
+from haloforge.train.examples import encode_rows
+from haloforge.train.loop import _Worker
+from haloforge.train.loss import (
+    IGNORED,
+    Drawn,
+    Reference,
+    _head_sees,
+    objective_sum,
+    pack,
+    sampled_ratio,
+    token_logprobs,
+)
+from haloforge.train.objectives import OBJECTIVES, find_objective
+from haloforge.train.settings import TrainSettings
+from tests.support.builders.adapters import random_adapter
+
+SEQUENCES = [[2, 0], [1], [3]]
+ROWS = [2, 0, 1, 3]  # in their order
+TEMPERATURE, MAX_TOKENS = 0.7, 40
+
+
+class Samples:
+    """Four answers of random tokens behind prompts of random length, with their advantages."""
+
+    def __init__(self):
+        random = np.random.default_rng(0)
+        self.num_trained, prompts = np.array([5, 17, 9, 30]), np.array([6, 3, 11, 4])
+        self.length = self.num_trained + prompts
+        self.weight = np.array([1.5, -0.5, 0.7, -1.2], np.float32)
+        self._ids = [random.integers(5, 300, size) for size in self.length]
+        self.engines = []
+
+    def row(self, index):
+        ids = self._ids[index]
+        return ids, np.arange(len(ids)) >= len(ids) - self.num_trained[index]
+
+    def logprobs(self, index):
+        return self.engines[index]
+
+
+@pytest.fixture
+def one_worker(monkeypatch):
+    monkeypatch.setattr(torch.distributed, "all_reduce", lambda tensor: None)
+
+
+@pytest.fixture
+def model(tiny_model):
+    from transformers import AutoModelForCausalLM
+
+    return AutoModelForCausalLM.from_pretrained(tiny_model, dtype=torch.float32)
+
+
+def alone(model, samples, temperature):
+    """Of each row alone, the log-probabilities of its answer's tokens."""
+    found = []
+    for row in range(4):
+        ids, trained = map(torch.tensor, samples.row(row))
+        logprobs = (model(ids[None]).logits[0] / temperature).log_softmax(-1)
+        found.append(logprobs[:-1].gather(-1, ids[1:, None])[:, 0][trained[1:]])
+    return found
+
+
+def by_trl(name, p, o, mask, advantages, correction):
+    """The loss by the code of TRL's trainers, in a stand-in that has their default settings and the
+    log-probabilities `p`. All are [answers, tokens], but the advantages."""
+    from trl import GRPOConfig, GRPOTrainer, RLOOTrainer
+
+    trainer = SimpleNamespace(**vars(GRPOConfig))
+    vars(trainer).update(
+        loss_type=name.replace("-", "_"),
+        epsilon_low=GRPOConfig.epsilon,
+        epsilon_high=GRPOConfig.epsilon,
+        max_completion_length=MAX_TOKENS,
+        use_vllm=True,
+        args=GRPOConfig,
+        aux_loss_enabled=False,
+        model=SimpleNamespace(training=False),
+        accelerator=SimpleNamespace(gather=lambda x: x, reduce=lambda x, reduction: x),
+        _entropy_bonus_enabled=False,
+        _metrics={"eval": defaultdict(list)},
+        _get_per_token_logps_and_entropies=lambda *_, **__: (p, torch.zeros_like(p), None),
+    )
+    inputs = dict.fromkeys(["prompt_ids", "prompt_mask", "completion_ids", "completion_mask"], mask)
+    inputs |= {"advantages": advantages, "importance_sampling_ratio": correction}
+    inputs |= {"old_per_token_logps": o, "old_logps": o.sum(1)}
+    return (RLOOTrainer if name == "rloo" else GRPOTrainer)._compute_loss(trainer, None, inputs)
+
+
+@pytest.mark.parametrize("name", ["grpo", "dr-grpo", "rloo"])
+def test_loss_and_gradients_are_those_of_trl(name, model, one_worker):
+    samples = Samples()
+    drift = 0.0 if name == "rloo" else 0.05  # TRL corrects that of the engines in GRPO alone
+    with torch.no_grad():
+        before = alone(model, samples, TEMPERATURE)
+        samples.engines = [(o + drift * torch.randn(len(o))).numpy() for o in before]
+        read = token_logprobs(model, samples, SEQUENCES, TEMPERATURE)
+        reference = Reference(samples, [(ROWS, read), ([], read[:0])], torch.device("cpu"))
+        for weight in model.parameters():  # a step, so that some ratios are clipped
+            weight += 0.02 * weight.std() * torch.randn_like(weight)
+    objective = OBJECTIVES[name](TEMPERATURE, MAX_TOKENS)
+    num_trained = int(samples.num_trained.sum())
+    parts = [[SEQUENCES[0]], SEQUENCES[1:], []]  # micro-batches, the last an idle worker's
+    given = objective, reference, num_trained / 4
+    ours = sum(objective_sum(model, samples, part, *given) for part in parts) / num_trained
+    ours.backward()
+    gradients = {name: weight.grad for name, weight in model.named_parameters()}
+    model.zero_grad()
+
+    pad = torch.nn.utils.rnn.pad_sequence
+    p, o = (pad(rows, batch_first=True) for rows in (alone(model, samples, TEMPERATURE), before))
+    q = pad([torch.from_numpy(row) for row in samples.engines], batch_first=True)
+    mask = torch.arange(p.shape[1]) < torch.tensor(samples.num_trained)[:, None]
+    clipped = ((p - o).exp() - 1).abs()[mask] > 0.2
+    assert 0.05 < clipped.float().mean() < 0.95
+    correction = (o - q).exp().clamp(max=2)
+    theirs = by_trl(name, p, o, mask, torch.tensor(samples.weight), correction)
+    theirs.backward()
+    assert ours.item() == pytest.approx(theirs.item(), abs=1e-4)
+    largest = max(float(weight.grad.abs().max()) for weight in model.parameters())
+    for name, weight in model.named_parameters():
+        assert (weight.grad - gradients[name]).abs().max() < 1e-4 * largest, name
+
+
+def test_engines_that_nearly_agree_spare_the_trainer_s_own_pass(model, one_worker):
+    samples = Samples()
+    with torch.no_grad():
+        before = alone(model, samples, TEMPERATURE)
+        samples.engines = [(o + 1e-3 * torch.randn(len(o))).numpy() for o in before]
+        read = token_logprobs(model, samples, SEQUENCES, TEMPERATURE)
+        device = torch.device("cpu")
+        reference = Reference(samples, [(ROWS, read)], device)
+        objective = OBJECTIVES["grpo"](TEMPERATURE, MAX_TOKENS)
+        both = reference, Drawn(samples, device, reference.ratio)
+        theirs, ours = (
+            objective_sum(model, samples, SEQUENCES, objective, each, 15.25) for each in both
+        )
+    assert ours.item() == pytest.approx(theirs.item(), abs=1e-3)
+    assert objective.by_token and not OBJECTIVES["rloo"]().by_token
+
+
+@pytest.mark.parametrize(("as_sampled", "temperature"), [(False, 1.0), (True, TEMPERATURE)])
+def test_raft_has_the_gradients_of_cross_entropy_to_the_bit(as_sampled, temperature, model):
+    samples = Samples()
+    samples.weight = np.ones(4, np.float32)
+    flags = {"raft.temperature_in_loss": as_sampled, "rollout.temperature": TEMPERATURE}
+    settings = load_settings(None, flags)
+    objective = raft_objective(settings.raft, raft_sampling(settings))
+    ours = objective_sum(model, samples, SEQUENCES, objective, None, 15.25)
+    (ours * 0.1).backward()
+    gradients = {name: weight.grad for name, weight in model.named_parameters()}
+    model.zero_grad()
+    tokens, positions, targets = map(torch.from_numpy, pack(samples, SEQUENCES))
+    predicting = targets != IGNORED
+    with _head_sees(model, predicting):
+        logits = model(input_ids=tokens, position_ids=positions, use_cache=False).logits
+    plain = cross_entropy(logits[0] / temperature, targets[predicting], reduction="sum")
+    (plain * 0.1).backward()
+    assert ours.item() == pytest.approx(plain.item(), rel=1e-6)
+    assert all(torch.equal(each.grad, gradients[name]) for name, each in model.named_parameters())
+
+
+@pytest.mark.parametrize(
+    ("name", "expected"),
+    [
+        ("reinforce-rej", [1, -1, -1, -1]),
+        ("grpo", [1.5, -0.5, -0.5, -0.5]),
+        ("dr-grpo", [0.75, -0.25, -0.25, -0.25]),
+        ("rloo", [1, -1 / 3, -1 / 3, -1 / 3]),
+        ("maxrl", [3, -1, -1, -1]),
+    ],
+)
+def test_the_advantages_of_one_right_answer_in_four(name, expected):
+    found = OBJECTIVES[name]().advantages(np.array([1.0, 0, 0, 0]))
+    assert found.tolist() == pytest.approx(expected)
+
+
+def test_another_policy_in_the_engines_stops_the_run(model, one_worker, tiny_model, tmp_path):
+    samples = Samples()
+    with torch.no_grad():
+        before = alone(model, samples, 1.0)
+        read = token_logprobs(model, samples, SEQUENCES)
+        samples.engines = [row.numpy() for row in before]
+        ratio = Reference(samples, [(ROWS, read)], torch.device("cpu")).ratio
+        assert ratio == {"mean": pytest.approx(1, abs=1e-4), "std": pytest.approx(0, abs=1e-4)}
+        other = PeftModel.from_pretrained(model, random_adapter(tiny_model, tmp_path / "a", 1))
+        for drawn in (alone(other, samples, 1.0), alone(other.unload(), samples, TEMPERATURE)):
+            samples.engines = [row.numpy() for row in drawn]
+            for compare in (Reference, sampled_ratio):
+                with pytest.raises(InfraError, match=r"the trainer gives .* nothing was trained"):
+                    compare(samples, [(ROWS, read)], torch.device("cpu"))
+            older = Reference(samples, [(ROWS, read)], torch.device("cpu"), older=True)
+            assert older.ratio["std"] > 0.3, "on purpose"
+
+
+def test_raft_compares_what_its_samples_tell(model, one_worker, tiny_model):
+    """The end of turn, which no engine drew, is trained on and left out of the comparison."""
+    row = {"prefix": "def twice(n):\n", "token_ids": list(range(5, 25)), "end_of_turn": True}
+    untold, _ = encode_rows([row], tiny_model, 100)
+    with torch.no_grad():
+        drawn = token_logprobs(model, untold, [[0]], TEMPERATURE)[:-1]
+    told, _ = encode_rows([{**row, "logprobs": drawn.tolist()}], tiny_model, 100)
+    assert told.digest == untold.digest, "it learns the same"
+    worker = _Worker.__new__(_Worker)
+    objective = SimpleNamespace(sampled_at=TEMPERATURE)
+    worker.__dict__ |= {"_job": SimpleNamespace(objective=objective), "_settings": TrainSettings()}
+    worker.__dict__ |= {"_engine": model, "_rank": 0, "_num_workers": 1, "_packed": True}
+    close = {"mean": pytest.approx(1, abs=1e-4), "std": pytest.approx(0, abs=1e-3)}
+    for examples, ratio in ((told, close), (untold, None)):
+        worker._examples = examples
+        assert worker._compare_some(TEMPERATURE) == ratio
+
+
+OWN = """
+from haloforge.train.objectives import Objective
+STEP = 2
+class Double(Objective):
+    def advantages(self, rewards):
+        return STEP * rewards
+class Other: ...
+"""
+
+
+def test_an_objective_of_ones_own_travels_by_its_contents(tmp_path):
+    path = tmp_path / "mine.py"
+    path.write_text(OWN)
+    sent = cloudpickle.dumps(find_objective(f"{path}:Double")(0.5, 9))
+    path.unlink()
+    found = cloudpickle.loads(sent)
+    assert (found.advantages(np.ones(2)).tolist(), found.temperature) == ([2, 2], 0.5)
+
+
+def test_a_file_that_was_edited_counts_as_it_is_now(tmp_path):
+    path = tmp_path / "mine.py"
+    for step in (2, 3):
+        path.write_text(OWN.replace("STEP = 2", f"STEP = {step}"))
+        assert find_objective(f"{path}:Double")().advantages(np.ones(1)).tolist() == [step]
+
+
+@pytest.mark.parametrize(
+    ("name", "told"),
+    [
+        ("grop", "unknown raft.objective 'grop'; did you mean 'grpo'?"),
+        ("{}:Other", "no class there that extends Objective"),
+        ("{}:None", "no class there that extends Objective"),
+        ("gone.py:Mine", "FileNotFoundError"),
+    ],
+)
+def test_what_is_no_objective_is_refused(name, told, tmp_path):
+    path = tmp_path / "mine.py"
+    path.write_text(OWN)
+    with pytest.raises(InputError, match=told.replace("?", r"\?")):
+        find_objective(name.format(path))
