@@ -1,18 +1,22 @@
-"""What was imported from the first release can still be: `released.txt` has a line for each of its
-modules, with the functions, classes and fields in it and the arguments that each took.
+"""What could be imported from a release still can, and takes the same arguments.
 
-Left out are the programs that run inside a sandbox, which no one imports, and constants.
+The `names.txt` of a release has a line for each of its modules. Constants and the programs that run
+inside the sandbox are not checked.
 """
 
 import inspect
 from importlib import import_module
-from pathlib import Path
 
 import pytest
 
 from haloforge.runtime.sampling import Draw
+from tests.support.releases import RELEASES, recorded
 
-LINES = (Path(__file__).parent / "445cfa7" / "names.txt").read_text().splitlines()
+LINES = {
+    f"{release}-{line.split()[0]}": line
+    for release in RELEASES
+    for line in recorded(release, "names.txt")
+}
 IN_THE_SANDBOX = ("haloforge.verify.function.", "haloforge.verify.spawner")
 
 
@@ -40,11 +44,13 @@ def takes(function, released):
     return rest and not new and (kinds.VAR_KEYWORD in free or {*by_name} <= {*parameters})
 
 
-@pytest.mark.parametrize("line", LINES, ids=lambda line: line.split()[0])
+@pytest.mark.parametrize("line", LINES.values(), ids=LINES)
 def test_a_released_module(line):
     name, *members = line.split()
     if name == "haloforge.__main__":
         return
+    if name == "haloforge.rewards.verifiers":
+        pytest.importorskip("verifiers")
     module, lost = import_module(name), []
     for member in members:
         path, bracket, released = member.rstrip(")").partition("(")
@@ -63,7 +69,7 @@ def test_a_released_module(line):
 
 def test_sampling_takes_the_arguments_that_it_took():
     """Which `sample_and_judge` hands to `Draw`, whatever their names."""
-    released = next(line for line in LINES if line.startswith("haloforge.sampling "))
+    released = LINES["445cfa7-haloforge.sampling"]
     arguments = released.partition("sample_and_judge(session,")[2].partition(")")[0]
     assert arguments.startswith("policy,") and takes(Draw, arguments)
 

@@ -1,4 +1,4 @@
-"""A model that is made in a moment, offline."""
+"""Models that are made in a moment, offline: a random one, and one whose output is known."""
 
 from haloforge.tasks.chat import CHATML_TEMPLATE
 
@@ -8,6 +8,7 @@ VOCABULARY_TEXT = [
     "def solve(values):\n    return sum(value for value in values if value > 0)\n",
     "user assistant system Write a program that prints the sum of two numbers.\n```cpp\n```\n",
 ]
+_STATE, _LOGIT = 64.0, 40.0
 
 
 def make_tiny_model(folder):
@@ -64,4 +65,38 @@ def make_tiny_model(folder):
     model = LlamaForCausalLM(config).to(torch.bfloat16)
     model.generation_config = GenerationConfig(eos_token_id=end, pad_token_id=pad)
     model.save_pretrained(folder)
+    return folder
+
+
+def make_scripted_model(folder, *steps):
+    """The tiny Llama, with weights that make it answer every chat prompt with `steps` and stop.
+
+    A step is a text, or a list of texts that are equally likely. Each text is one new token, so it
+    must not be in the vocabulary or end a prompt. The embedding of a token says which step it
+    belongs to, and the head reads the next step from that. Any other token is less likely than
+    1e-12, which leaves room for what a short training or a small adapter changes.
+    """
+    import torch
+    from transformers import AutoModelForCausalLM, AutoTokenizer
+
+    make_tiny_model(folder)
+    tokenizer = AutoTokenizer.from_pretrained(folder)
+    choices = [[step] if isinstance(step, str) else step for step in steps]
+    texts = [text for each in choices for text in each]
+    assert tokenizer.add_tokens(texts) == len(texts) and min(map(len, texts)) > 1, texts
+    tokens = [tokenizer.convert_tokens_to_ids(each) for each in choices]
+    model = AutoModelForCausalLM.from_pretrained(folder, dtype=torch.float32)
+    model.resize_token_embeddings(-(-len(tokenizer) // 64) * 64, mean_resizing=False)
+    embedding, head = model.get_input_embeddings().weight, model.get_output_embeddings().weight
+    with torch.no_grad():
+        states = len(steps) + 1  # the first is that of all tokens of a prompt
+        embedding[:, :states], embedding[:, 0] = 0, _STATE
+        head[:, :states] = 0
+        for step, following in enumerate([*tokens, [tokenizer.eos_token_id]]):
+            head[following] = 0
+            head[following, step] = _LOGIT / 8  # the last norm scales a state to 8
+            if step < len(steps):
+                embedding[following, 0], embedding[following, step + 1] = 0, _STATE
+    model.to(torch.bfloat16).save_pretrained(folder)
+    tokenizer.save_pretrained(folder)
     return folder
