@@ -18,6 +18,31 @@ def recorded(release, name):
 def restore(release, folder):
     """Copies the runs of a release into `folder`, as if they had been made there."""
     shutil.copytree(FOLDER / release, folder, dirs_exist_ok=True, symlinks=True)
-    for path in [*folder.rglob("haloforge.json"), *folder.rglob("*.yaml")]:
+    for path in [*folder.rglob("*.json"), *folder.rglob("*.yaml")]:
         path.write_text(path.read_text().replace(PLACEHOLDER, str(folder)))
     return folder
+
+
+RUNS = {
+    "grpo": ("raft.objective=grpo", "raft.eval_prompts={}/held_out.jsonl", "raft.eval_samples=4"),
+    "rounds": ("raft.adaptive=true", "raft.train_on=all"),
+    "repairs": ("raft.attempts=2",),
+    "stopped": ("verify.cache=false", "rollout.max_num_seqs=4"),
+}
+"""The settings of the runs of 68552e3f. Each finished one cycle; `stopped` was killed while it
+sampled the second. Their model prints 1, which is right, or 2, each half of the time."""
+_SETTINGS = (
+    *("rollout.engine=transformers", "rollout.dtype=float32", "rollout.max_tokens=8"),
+    *("rollout.max_model_len=512", "train.dtype=fp32", "train.workers=1", "train.epochs=1"),
+    *("train.lora.rank=1", "train.lora.target_modules=[q_proj]", "benchmark.resamples=100"),
+)
+
+
+def raft_command(folder, name, cycles):
+    """The arguments that made the run `name` in `folder`, for this many cycles."""
+    problems = folder / ("slow.jsonl" if name == "stopped" else "problems.jsonl")
+    words = ["raft", "train", "--model", folder / "base", "--output", folder / name]
+    words += ["--prompts", problems, "--cycles", cycles, "--samples-per-prompt", 8]
+    for setting in (*_SETTINGS, *RUNS[name]):
+        words += ["--set", setting.format(folder)]
+    return [*map(str, words)]

@@ -8,6 +8,10 @@ VOCABULARY_TEXT = [
     "def solve(values):\n    return sum(value for value in values if value > 0)\n",
     "user assistant system Write a program that prints the sum of two numbers.\n```cpp\n```\n",
 ]
+ONE_OR_TWO = ("```python\nprint(", ["1)\n```", "2)\n```"])
+"""The steps of a scripted model whose program prints 1 or 2."""
+RIGHT_ANSWER = ("```python\nprint(", "1)\n```")
+"""The steps of one whose program always prints 1."""
 _STATE, _LOGIT = 64.0, 40.0
 
 
