@@ -22,7 +22,7 @@ _KEPT = {
     "runtime": "each_node nodes reaper sampling session update versions watch",
     "stages": "pipeline preflight rescore sft study submit",
     "tasks": (
-        "benchmark.suites data.chat data.keys data.normalise data.problems "
+        "benchmark.suites data.chat data.keys data.problems "
         "data.samples data.sft data.showing data.suites"
     ),
     "tasks.forms": (
@@ -34,6 +34,7 @@ _KEPT = {
         "data.suites.evalplus data.suites.humaneval data.suites.livecodebench "
         "data.suites.mbpp data.suites.multipl_e"
     ),
+    "verify": "data.normalise tasks.normalise",
 }
 _RENAMED = {
     "benchmark.problems": "tasks.measured",
@@ -107,6 +108,9 @@ NAMES = {
     "tasks.samples.Survey": "tasks.samples.Scan",
     "tasks.samples.survey": "tasks.samples.scan",
     "train.attempts.Sittings": "train.attempts.Attempts",
+    "train.deepspeed_config.adamw_options": "train.deepspeed_json.adamw_options",
+    "train.deepspeed_config.read_deepspeed": "train.deepspeed_json.read_deepspeed",
+    "train.deepspeed_config.settings_from": "train.deepspeed_json.settings_from",
     "verify.extract.said": "verify.blocks.answer_text",
     "view.columns.check_names": "store.reader.check_names",
     "view.prompts.Asked": "view.prompts.StoredProblem",

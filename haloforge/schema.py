@@ -246,7 +246,12 @@ class Repair(Row):
 
 class Verdict(Row):
     """The judge's result. Times are wall milliseconds, summed over tests for `run_ms`. If the whole
-    completion was judged too, with nothing extracted, `raw_outcome` is its outcome."""
+    completion was judged too, with nothing extracted, `raw_outcome` is its outcome.
+
+    `program_hash` is the same for programs that answer one problem and differ only in comments and
+    white space. A `trivial` program can solve nothing (`verify/trivial.py`). Both are None in the
+    verdicts that the two releases stored.
+    """
 
     sample_id: str
     problem_id: str
@@ -263,6 +268,8 @@ class Verdict(Row):
     toolchain: str
     sandbox_tier: str
     raw_outcome: Outcome | None = None
+    program_hash: str | None = None
+    trivial: bool | None = None
 
 
 _ARROW: dict[Any, pa.DataType] = {

@@ -2,15 +2,22 @@
 
 import pyarrow.fs as pafs
 import pytest
+from hypothesis import HealthCheck, settings
 
 from haloforge.store import lease, remote
 from haloforge.store.layout import IDENTITY
 from haloforge.store.remote import run_folder
 from haloforge.store.run import write_atomic
-from tests.support.builders.tiny import make_tiny_model
+from tests.support.builders.tiny import RIGHT_ANSWER, make_scripted_model, make_tiny_model
 from tests.support.isolation import isolated
 from tests.support.servers.object_storage import BUCKET, environment, s3_server
 from tests.support.stored_run import RUN
+
+# Property tests try the same examples every time, however long these take on a busy machine.
+settings.register_profile(
+    "same", derandomize=True, deadline=None, suppress_health_check=[HealthCheck.too_slow]
+)
+settings.load_profile("same")
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -23,6 +30,12 @@ def isolation():
 def tiny_model(tmp_path_factory):
     """The folder of a tiny Llama; see `make_tiny_model`."""
     return make_tiny_model(tmp_path_factory.mktemp("models") / "tiny")
+
+
+@pytest.fixture(scope="session")
+def right_model(tmp_path_factory):
+    """The folder of a tiny Llama that always answers with RIGHT_ANSWER."""
+    return make_scripted_model(tmp_path_factory.mktemp("models") / "tiny", *RIGHT_ANSWER)
 
 
 @pytest.fixture(scope="session")

@@ -1,6 +1,5 @@
 """Benchmarks of models: generate and judge samples, then compute compile@k and pass@k."""
 
-import json
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -26,11 +25,10 @@ from haloforge.runtime.repairing import repair_and_judge
 from haloforge.runtime.sampling import Draw, draw_and_judge
 from haloforge.runtime.session import Session
 from haloforge.schema import Problem
-from haloforge.store.layout import IDENTITY
 from haloforge.store.machine import Environment
 from haloforge.store.problems_table import write_problems
 from haloforge.store.repairs import later_attempts
-from haloforge.store.run import Identity, identity_of, open_run, write_atomic
+from haloforge.store.run import Identity, identity_of, open_run, stored_identity, write_atomic
 from haloforge.store.shards import Judged, read_judged, working_seconds
 from haloforge.store.storage import apart
 from haloforge.tasks.chat import begun_answer, render_prompt
@@ -143,15 +141,9 @@ def as_begun(settings: Settings, output: Path) -> Settings:
     """`settings` as the benchmark in `output` had them, so that the same command resumes it: with
     our own protocol where they name none and there were no others yet, and ten samples at
     temperature 0."""
-    if not official_suite(settings) or "protocol" in settings.benchmark.model_fields_set:
+    chosen, begun, change = settings.benchmark, stored_identity(output), {"protocol": OWN}
+    if not (begun and official_suite(settings)) or "protocol" in chosen.model_fields_set:
         return settings
-    try:
-        begun = json.loads((output / IDENTITY).read_text())
-    except (OSError, ValueError):
-        return settings
-    if not isinstance(begun, dict):
-        return settings
-    chosen, change = settings.benchmark, {"protocol": OWN}
     if "protocol" in begun:  # greedy ones once had ten samples
         greedy = chosen.temperature == 0 and "samples" not in chosen.model_fields_set
         if not greedy or "samples" not in begun:

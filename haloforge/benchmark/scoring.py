@@ -2,8 +2,7 @@
 
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
-from hashlib import blake2b
-from typing import Any, NamedTuple
+from typing import Any
 
 from haloforge.benchmark.results import (
     SCHEMA_VERSION,
@@ -20,18 +19,15 @@ from haloforge.console.names import at_fault
 from haloforge.errors import InfraError, InputError
 from haloforge.model.policy import Policy
 from haloforge.rollout.settings import Sampling, sampling_of
-from haloforge.schema import TEST_CODE_JUDGES, Outcome, Problem, digest
+from haloforge.schema import Outcome, Problem, digest
 from haloforge.store.shards import Judged, is_lost
 from haloforge.tasks.measured import departures, official_suite, with_protocol
-from haloforge.tasks.normalise import normalise
 from haloforge.tasks.problems import prompts_digest
+from haloforge.verify.answers import Answer, describe
 from haloforge.verify.extract import answer_of
 from haloforge.verify.settings import VerifySettings
-from haloforge.verify.toolchains import select
-from haloforge.verify.trivial import does_nothing, is_trivial
 
 SHARES = ("no_code", "cut_off", "timed_out", "trivial")
-_COMPILED = (Outcome.COMPILED, Outcome.COMPILED_WITH_WARNINGS)
 _LIMITS = {
     *("compile_wall_s", "compile_memory_mb", "run_wall_s", "run_cpu_s", "run_memory_mb"),
     *("processes", "output_kb", "file_mb", "files"),
@@ -150,7 +146,7 @@ def count_samples(
         verdict, count = row.verdict, counts[row.verdict["problem_id"]]
         if verdict["outcome"] not in (Outcome.PASSED, Outcome.INFRA_ERROR):
             place = places[verdict["problem_id"]]
-            count["trivial"] += reader.read(row.sample, verdict["outcome"], place).trivial
+            count["trivial"] += reader.read(row.sample, verdict["outcome"], place, verdict).trivial
         if verdict["raw_outcome"] not in (None, Outcome.INFRA_ERROR):
             count["raw_n"] += 1
             count["raw_passed"] += verdict["raw_outcome"] == Outcome.PASSED
@@ -205,43 +201,19 @@ def _counted(verdicts: Sequence[Mapping[str, str]], name: str) -> dict[str, int]
     return dict(sorted(Counter(v[name] for v in verdicts if v[name]).items()))
 
 
-class Answer(NamedTuple):
-    """`form` is a digest of 64 bits, the same for the same program under the same problem."""
-
-    form: int
-    trivial: bool
-
-
 class AnswerReader:
-    """Extracts answers from samples as the verifier of `settings` does."""
+    """Reads answers from their verdicts or, if an earlier version stored those, extracts them from
+    the samples as the verifier of `settings` does."""
 
     def __init__(self, problems: Sequence[Problem], settings: VerifySettings) -> None:
-        self._verifier = settings.verifier
-        self._own = settings.own() is not None
-        self._problems = problems
-        self._reads_input = [
-            any(test.stdin.strip() for test in problem.tests) for problem in problems
-        ]
+        self._problems, self._how = problems, (settings.verifier, settings.own() is not None)
 
-    def read(self, sample: Mapping[str, Any], outcome: str, place: int) -> Answer:
+    def read(
+        self, sample: Mapping[str, Any], outcome: str, place: int, verdict: Mapping[str, Any] = {}
+    ) -> Answer:
         """The answer in a row of SAMPLE_SCHEMA to `problems[place]`, whose outcome was
         `outcome`."""
-        problem = self._problems[place]
-        answer = answer_of(sample, problem, self._verifier, self._own)
-        if answer is None:
-            return Answer(_form(problem, sample["completion"].strip()), False)
-        toolchain = select(self._verifier, problem.language, answer.language)
-        language = toolchain.language if toolchain else None
-        form = _form(problem, normalise(answer.code, language))
-        # Answers for a judge of functions, or a user's own verifier, need not read or print.
-        may_be_trivial = outcome != Outcome.PASSED and problem.judge not in TEST_CODE_JUDGES
-        if language is None or self._own or not may_be_trivial:
-            return Answer(form, False)
-        if problem.judge == "compile":
-            return Answer(form, outcome in _COMPILED and does_nothing(answer.code, language))
-        return Answer(form, is_trivial(answer.code, language, self._reads_input[place]))
-
-
-def _form(problem: Problem, text: str) -> int:
-    content = f"{problem.problem_id}\0{text}".encode(errors="replace")
-    return int.from_bytes(blake2b(content, digest_size=8).digest(), "big")
+        if stored := verdict.get("program_hash"):
+            return Answer(int(stored, 16), verdict["trivial"])
+        program = answer_of(sample, self._problems[place], *self._how) or sample["completion"]
+        return describe(program, self._problems[place], outcome, *self._how)

@@ -224,7 +224,8 @@ def validate_command(
     from haloforge.data.validate.fix import ids_output, outputs_of, write_ids
     from haloforge.data.validate.here import Here
     from haloforge.data.validate.report import print_findings, write_report
-    from haloforge.data.validate.validate import Rules, files_of, validate
+    from haloforge.data.validate.results import Rules
+    from haloforge.data.validate.validate import files_of, validate
     from haloforge.errors import HaloforgeError
 
     settings = settings_of(config, assignments, address, model=model)

@@ -19,10 +19,11 @@ from haloforge.errors import InputError
 from haloforge.files.specs import check_yaml, read_yaml, yaml_text
 from haloforge.rollout.settings import RolloutSettings
 from haloforge.schema import Row, Section
+from haloforge.store.layout import CONFIG
 from haloforge.store.outputs import archive
 from haloforge.store.run import write_atomic
 from haloforge.store.storage import check_address
-from haloforge.train.deepspeed_config import settings_from
+from haloforge.train.deepspeed_json import settings_from
 from haloforge.train.settings import TrainSettings
 from haloforge.verify.settings import VerifySettings
 
@@ -192,7 +193,7 @@ def by_dotted_name(tree: Mapping[str, Any], above: str = "") -> dict[str, Any]:
 def save_settings(settings: Settings, folder: Path) -> None:
     """Stores the resolved settings as `config.yaml` in the run's `folder`. A file that was written
     or edited by hand is archived first, with its comments."""
-    path = folder / "config.yaml"
+    path = folder / CONFIG
     if path.exists() and not _is_dumped(path):
         archive(path)
     write_atomic(path, dumped(settings.model_dump(mode="json")))

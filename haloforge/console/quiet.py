@@ -8,9 +8,9 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
-import ray
 from ray.data import DataContext
-from ray.data._internal.execution.streaming_executor import StreamingExecutor
+
+from haloforge.ray_internals import StreamingExecutor, worker
 
 _STDERR = 2
 
@@ -67,4 +67,4 @@ def cluster_errors_to_stderr() -> None:
     def write(data: dict[str, Any], ignore_prefix: bool) -> None:
         os.write(_STDERR, "".join(f"{line}\n" for line in data["lines"]).encode())
 
-    ray._private.worker.print_to_stdstream = write
+    worker.print_to_stdstream = write

@@ -10,6 +10,7 @@ import subprocess
 import sys
 
 from haloforge.doctor.finding import Finding, fault, ok, reason
+from haloforge.ray_internals import VLLM_ENGINE
 
 MODULES = {
     "worker": (
@@ -46,11 +47,7 @@ MODULES = {
         "vllm.distributed.device_communicators.symm_mem",
     ),
     "trainer": ("haloforge.train.engine", "haloforge.train.loop", "haloforge.train.trainer"),
-    "server": (
-        "vllm.v1.executor.ray_executor",
-        "ray.llm._internal.serve.engines.vllm.vllm_engine",
-        "haloforge.serve.app",
-    ),
+    "server": ("vllm.v1.executor.ray_executor", VLLM_ENGINE, "haloforge.serve.app"),
 }
 """The modules of each part of a run."""
 _TIMEOUT_S = 300.0

@@ -41,10 +41,14 @@ def require_unquantised(values: Mapping[str, Any], name: str) -> None:
         )
 
 
+def config_in(folder: Path) -> dict[str, Any]:
+    """The `config.json` of the model in `folder`."""
+    return dict(json.loads((folder / "config.json").read_text()))
+
+
 def text_values(folder: Path) -> dict[str, Any]:
     """The values of the language model in the `config.json` of `folder`; empty if it has none."""
-    path = folder / "config.json"
-    values = json.loads(path.read_text()) if path.is_file() else {}
+    values = config_in(folder) if (folder / "config.json").is_file() else {}
     return dict(values.get("text_config") or values)
 
 

@@ -11,17 +11,17 @@ from pathlib import Path
 from typing import Any
 
 from haloforge.errors import InputError, ResourceError, first_line
-from haloforge.model.architecture import causal_config
+from haloforge.model.architecture import causal_config, config_in
 from haloforge.model.former import FORMER, former_folder
 from haloforge.model.former import bundled_folder as bundled_folder
 from haloforge.model.former import name_no_version as name_no_version
 from haloforge.model.tokenizer import TemplateOptions, load_tokenizer
 from haloforge.schema import digest
 from haloforge.store.cache import cache_folder
-from haloforge.store.layout import POLICY_CHECK, PROBE
+from haloforge.store.layout import INFO_FILE, POLICY_CHECK, PROBE
 from haloforge.store.machine import machine
 from haloforge.store.remote import address_of, fetched
-from haloforge.store.run import write_atomic
+from haloforge.store.run import peek_record, write_atomic
 from haloforge.store.storage import check_address
 
 BUNDLED = "smollm2-135m"
@@ -156,7 +156,7 @@ def _check_architecture(folder: Path, name: str) -> None:
     """Refuses a model before its weights are downloaded."""
     if not (folder / "config.json").is_file():
         raise InputError(f"model '{name}' has no config.json, so it is no model of transformers")
-    causal_config(json.loads((folder / "config.json").read_text()), f"model '{name}'")
+    causal_config(config_in(folder), f"model '{name}'")
 
 
 def _license(folder: Path) -> str | None:
@@ -170,7 +170,7 @@ def _license(folder: Path) -> str | None:
 def same_form(one: Base, other: Base) -> bool:
     """Whether an engine with `one` can load the weights of `other` in place: their configurations
     differ only in keys that do not affect that."""
-    first, second = (json.loads((base.path / "config.json").read_text()) for base in (one, other))
+    first, second = (config_in(base.path) for base in (one, other))
     ignored = ("_name_or_path", "transformers_version", "dtype", "torch_dtype", "use_cache")
     return bool({**first, **dict.fromkeys(ignored)} == {**second, **dict.fromkeys(ignored)})
 
@@ -185,13 +185,10 @@ def files_digest(folder: Path) -> str:
         path
         for path in folder.iterdir()
         if path.suffix in {".json", ".safetensors", ".bin", ".model", ".jinja", ".txt"}
-        and path.name not in ("haloforge.json", PROBE, POLICY_CHECK)
+        and path.name not in (INFO_FILE, PROBE, POLICY_CHECK)
     )
     cache_file = cache_folder() / "digests.json"
-    try:
-        cache: dict[str, str] = json.loads(cache_file.read_text())
-    except (OSError, json.JSONDecodeError):
-        cache = {}
+    cache = peek_record(cache_file)
     known = len(cache)
     parts: list[str] = []
     for path in paths:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from safetensors import safe_open
 
 from haloforge.model.accelerator import choose_accelerator
+from haloforge.model.architecture import config_in
 from haloforge.model.layout import INDEX, WEIGHTS, tensor_files
 from haloforge.model.lora import Update
 from haloforge.model.tokenizer import load_tokenizer
@@ -115,7 +116,7 @@ def _write_shards(tensors: Iterator[tuple[str, "Tensor"]], folder: Path) -> None
 
 
 def _copy_configuration(base: Path, folder: Path, dtype: str) -> None:
-    config = json.loads((base / "config.json").read_text())
+    config = config_in(base)
     config["dtype"] = dtype
     for section in (config, *(each for each in config.values() if isinstance(each, dict))):
         section.update({key: dtype for key in ("dtype", "torch_dtype") if key in section})
@@ -129,7 +130,7 @@ def _merge_with_peft(base: Path, adapter: Path, folder: Path, dtype: str) -> Non
     from peft import PeftModel
 
     # In an engine's process `AutoConfig` gives vLLM's classes, which transformers cannot build.
-    values = json.loads((base / "config.json").read_text())
+    values = config_in(base)
     architecture = getattr(transformers, (values.get("architectures") or [""])[0], None)
     own = {"config": architecture.config_class.from_dict(values)} if architecture else {}
     model = transformers.AutoModelForCausalLM.from_pretrained(base, dtype=torch.float32, **own)

@@ -1,20 +1,17 @@
 """Checks what `--model` names before anything long starts, and finds the model in a run's
 folder."""
 
-import json
-import re
-from contextlib import suppress
 from difflib import get_close_matches
 from pathlib import Path
 
 from haloforge.errors import InputError
 from haloforge.model.bases import BUNDLED, check_name
 from haloforge.model.former import FORMER
-from haloforge.store.layout import FINAL, IDENTITY
+from haloforge.store.layout import BEST_RECORD, FINAL, IDENTITY, RunFolder
+from haloforge.store.run import peek_record
 
 _OUTPUTS = ("models", "runs")
 """The folders that haloforge writes to by default, which own no model on the hub."""
-_CYCLE = re.compile(r"cycle_(\d+)_final")
 _HUB_S = 5.0
 
 
@@ -22,25 +19,20 @@ def model_in(name: str) -> str:
     """`name`, or the model that the run in this folder has made: that of SFT, RAFT's best or else
     last cycle, or the last of these in a pipeline."""
     folder = Path(name).expanduser()
-    if "://" in name or not folder.is_dir() or _is_model(folder):
+    if "://" in name or not folder.is_dir() or is_model(folder):
         return name
     for stage in ("", "raft", "sft"):
         run = folder / stage
-        names = (each.name for each in run.glob("cycle_*_final"))
-        numbers = sorted((int(m[1]) for m in map(_CYCLE.fullmatch, names) if m), reverse=True)
-        for model in (FINAL, *_best(run), *(f"cycle_{number}_final" for number in numbers)):
-            if _is_model(run / model):
+        newest_first = (cycle.adapter.name for cycle in reversed(RunFolder(run).trained()))
+        best = peek_record(run / BEST_RECORD).get("model")
+        for model in filter(None, (FINAL, best, *newest_first)):
+            if is_model(run / model):
                 return str(Path(name, stage, model))
     return name
 
 
-def _best(run: Path) -> list[str]:
-    with suppress(OSError, ValueError, KeyError, TypeError):
-        return list(filter(None, [json.loads((run / "best.json").read_text())["model"]]))
-    return []
-
-
-def _is_model(folder: Path) -> bool:
+def is_model(folder: Path) -> bool:
+    """Whether the folder holds an adapter or a whole model."""
     return any((folder / name).is_file() for name in ("adapter_config.json", "config.json"))
 
 
@@ -51,7 +43,7 @@ def check_model(name: str) -> None:
     if name in (BUNDLED, FORMER) or "://" in name:
         return check_name(name)
     if folder.is_dir():
-        if _is_model(folder):
+        if is_model(folder):
             return None
         if (folder / IDENTITY).is_file():
             raise InputError(f"model '{name}': this run has not trained a model")

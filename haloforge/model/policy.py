@@ -8,7 +8,7 @@ from typing import Literal
 
 from haloforge.errors import InputError
 from haloforge.model.adapter import INFO_FILE, find_info, read_info
-from haloforge.model.architecture import require_unquantised
+from haloforge.model.architecture import config_in, require_unquantised
 from haloforge.model.bases import Base, at_revision, files_digest, resolve_base
 from haloforge.model.merge import merge
 from haloforge.model.names import model_in
@@ -69,15 +69,12 @@ class Policy:
     @property
     def quantised(self) -> str | None:
         """How its base is quantised; None where it is not."""
-        config = json.loads((self.base.path / "config.json").read_text())
-        found = config.get("quantization_config")
+        found = config_in(self.base.path).get("quantization_config")
         return str(found.get("quant_method", "in an unknown way")) if found else None
 
     def require_unquantised(self) -> None:
         """Raises InputError for a quantised base, which can be neither trained nor merged."""
-        require_unquantised(
-            json.loads((self.base.path / "config.json").read_text()), self.base.name
-        )
+        require_unquantised(config_in(self.base.path), self.base.name)
 
     def with_template_options(self, options: TemplateOptions) -> "Policy":
         """This policy with other values for its chat template's variables. A run with them has

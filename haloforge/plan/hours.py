@@ -20,7 +20,7 @@ from haloforge.placement import Cluster, Placement
 from haloforge.plan.nodes import placed
 from haloforge.rollout.budget import read_budget
 from haloforge.rollout.settings import sampling_of
-from haloforge.store.layout import ENVIRONMENT, LOGS, STATISTICS
+from haloforge.store.layout import CONFIG, ENVIRONMENT, LOGS, STATISTICS
 from haloforge.store.run import read_record
 from haloforge.tasks.measured import problems_to_measure, read_source, with_protocol
 from haloforge.tasks.problems import choose_problems
@@ -92,7 +92,7 @@ def _measured(run: Path) -> dict[str, float]:
     path = run / STATISTICS
     try:
         records = json.loads(path.read_text())
-        config = yaml.safe_load((run / "config.yaml").read_text())
+        config = yaml.safe_load((run / CONFIG).read_text())
         engines, trainers = _workers(run, config)
         sampled = [r for r in records if r["generated_tokens"] and r["tokens_per_second"]]
         tokens = sum(r["generated_tokens"] for r in sampled)

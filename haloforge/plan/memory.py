@@ -15,7 +15,8 @@ from haloforge.plan.nodes import Seats
 from haloforge.plan.shape import Shape
 from haloforge.rollout.swap import prefers_lora
 from haloforge.rollout.vllm_engine import CPU_KV_CACHE_GB, lora_capacity
-from haloforge.train.deepspeed_config import deepspeed_config, read_deepspeed
+from haloforge.train.deepspeed_config import deepspeed_config
+from haloforge.train.deepspeed_json import read_deepspeed
 from haloforge.train.estimate import trainer_memory
 from haloforge.train.settings import MICRO_BATCH_TOKENS, TrainSettings
 

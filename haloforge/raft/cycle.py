@@ -1,11 +1,11 @@
 """RAFT: sample from the policy, judge, keep the best, train on them, repeat."""
 
-import json
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass
 from functools import partial
+from itertools import islice
 from pathlib import Path
 
 import ray
@@ -15,15 +15,16 @@ from haloforge.config import RAFT_LEARNING_RATE, Settings, save_settings
 from haloforge.config.raft import RaftSettings
 from haloforge.errors import InputError
 from haloforge.model.adapter import INFO_FILE, read_info
-from haloforge.model.policy import Policy, resolve_policy
+from haloforge.model.policy import Policy
 from haloforge.raft import difficulty
 from haloforge.raft.difficulty import Plan
 from haloforge.raft.health import FEW_STEPS, Health, warnings
 from haloforge.raft.held_out import HeldOut
+from haloforge.raft.policies import Policies
 from haloforge.raft.rollouts import Rollouts
 from haloforge.raft.rounds import sizes
 from haloforge.raft.select import Selection, select
-from haloforge.raft.statistics import write_statistics
+from haloforge.raft.statistics import keep_record, write_statistics
 from haloforge.raft.training_set import TrainingSet
 from haloforge.rollout.pool import call
 from haloforge.rollout.settings import Sampling, sampling_of
@@ -32,11 +33,10 @@ from haloforge.runtime.session import Session
 from haloforge.runtime.update import check_trainable, is_trained, update_policy
 from haloforge.schema import Problem, digest
 from haloforge.store.clock import StageTimer
-from haloforge.store.layout import DROPPED, EVAL, IDENTITY, SECONDS
-from haloforge.store.outputs import archive
+from haloforge.store.layout import DROPPED, SECONDS, CycleFolder, RunFolder
 from haloforge.store.problems_table import write_problems
 from haloforge.store.remote import saved
-from haloforge.store.run import FIRST_DEFAULTS, Identity, identity_of, open_run
+from haloforge.store.run import FIRST_DEFAULTS, Identity, identity_of, open_run, stored_identity
 from haloforge.store.shards import sampled_by
 from haloforge.tasks.keys import question_of
 from haloforge.tasks.problems import begun_with, choose_problems, prompts_digest
@@ -60,8 +60,9 @@ def raft(session: Session, policy: Policy, output: Path, fresh: bool = False) ->
     """Runs `raft.cycles` cycles from `policy` and returns the last policy.
 
     Cycle N writes its adapter to `output/cycle_N_final`, all else to `output/cycle_N`. Finished
-    cycles are not repeated. Raises InputError where `output` holds another run, HaloforgeError
-    where a cycle has too few samples good enough to learn from.
+    cycles are not repeated, and their adapters may be deleted, except for the newest. Raises
+    InputError where `output` holds another run, HaloforgeError where a cycle has too few samples
+    good enough to learn from.
     """
     run = _open(session, policy, output, fresh)
     with session.observer.run(output, "raft", session.settings.model_dump(mode="json")):
@@ -75,14 +76,20 @@ def raft(session: Session, policy: Policy, output: Path, fresh: bool = False) ->
         with session.observer.phase("evaluate"):
             held_out.score(policy, 0)
         session.report.say(run.cost())
-        before = policy
+        policies = Policies(RunFolder(output), policy)
         for cycle in cycles:
+            if policies.was_deleted(cycle):
+                held_out.score(None, cycle)
+                session.report.reused()
+                continue
             clock = StageTimer(run.samples(cycle) / SECONDS, partial(_phase, session, cycle))
-            run.archive_corrupt_adapter(cycle, policy)
+            policies.archive_if_corrupt(cycle, session.report)
             if not is_trained(run.adapter(cycle)):
-                # What was begun ahead is continued by the same policy, also without raft.overlap.
-                begun = sampled_by(run.samples(cycle)) == before.digest
-                sampler, plan = before if begun else policy, run.plan(cycle)
+                policy, sampler, plan = (
+                    policies.of(cycle - 1),
+                    policies.sampler(cycle),
+                    run.plan(cycle),
+                )
                 clock.time("sample_and_verify", partial(run.sample, sampler, cycle, plan))
                 run.note_first_token(sampler, began, clock)
                 selection = clock.time("select", partial(run.keep_best, sampler, cycle))
@@ -90,18 +97,19 @@ def raft(session: Session, policy: Policy, output: Path, fresh: bool = False) ->
                     clock.time("train", partial(run.train, policy, plan, selection, cycle, sampler))
             else:
                 session.report.reused()
-            before, policy = policy, resolve_policy(str(run.adapter(cycle)))
+            policy = policies.of(cycle)
+            keep_record(CycleFolder(output, cycle))
             clock.time("evaluate", partial(held_out.score, policy, cycle))
-            if not is_trained(run.adapter(cycle + 1)):  # else both are already ahead of this cycle
+            if cycle >= policies.newest:  # else both are already ahead of this cycle
                 held_out.link_best()
                 write_statistics(run.output, cycle, held_out.scores)
             session.observer.ended(f"cycle {cycle}")
             # A run that went on from here has begun its next cycle, whatever the rule was then.
             # Samples that were drawn ahead, by the policy before, tell nothing of that.
             drawn = sampled_by(run.samples(cycle + 1)) == policy.digest
-            if not (drawn or is_trained(run.adapter(cycle + 1))) and held_out.stops(cycle):
+            if not drawn and cycle >= policies.newest and held_out.stops(cycle):
                 break
-        return policy
+        return policies.of(cycle)
 
 
 @contextmanager
@@ -119,28 +127,7 @@ class _Run(Rollouts):
     objective: Objective
 
     def adapter(self, cycle: int) -> Path:
-        return self.output / f"cycle_{cycle}_final"
-
-    def archive_corrupt_adapter(self, cycle: int, before: Policy) -> None:
-        """Archives the newest adapter if its `haloforge.json` is corrupt, so that it is trained
-        again from the policy `before`. An earlier one stays an error, as later samples were drawn
-        from it, or a later adapter was trained from it."""
-        adapter = self.adapter(cycle)
-        if not is_trained(adapter) or is_trained(self.adapter(cycle + 1)):
-            return
-        if sampled_by(self.samples(cycle + 1)) not in (None, before.digest):
-            return
-        try:
-            read_info(adapter)
-        except InputError as error:
-            archived = archive(adapter)
-            # What that policy made: its score, and samples that raft.overlap drew ahead.
-            for made in (self.samples(cycle) / EVAL, self.samples(cycle + 2)):
-                if made.exists():
-                    archive(made)
-            self.session.report.say(
-                f"raft cycle {cycle}: {error}; it is archived as {archived}, and trained again"
-            )
+        return CycleFolder(self.output, cycle).adapter
 
     def note_first_token(self, policy: Policy, began: float, clock: StageTimer) -> None:
         """Records the seconds from saving the policy to its first token, if it was saved in this
@@ -195,9 +182,9 @@ class _Run(Rollouts):
 
     def warnings(self, selection: Selection, cycle: int) -> list[str]:
         """Warnings before the cycle trains: signs of a collapse, faulty tests, too few steps."""
-        earlier = (read_info(self.adapter(n)).training["selection"] for n in range(1, cycle))
-        before = [Health(**counts["health"]) for counts in earlier if "health" in counts]
-        lines = warnings([*before, selection.health])
+        records = (read_info(CycleFolder(self.output, n).recorded) for n in range(1, cycle))
+        known = filter(None, (each.training["selection"].get("health") for each in records))
+        lines = warnings([*(Health(**first) for first in islice(known, 1)), selection.health])
         if selection.faults:
             lines.append(f"{selection.faults}; fix them, or leave them out with raft.exclude")
         steps = StepPlan.of([1] * selection.rows, self.training).num_steps
@@ -309,9 +296,9 @@ def _as_begun(settings: Settings, output: Path) -> Settings:
     or 1 in jobs/configs, the epochs of `train` for all objectives, and beside a DeepSpeed JSON
     without a learning rate that of `train`."""
     try:
-        begun = json.loads((output / IDENTITY).read_text())
+        begun = stored_identity(output)
         threshold, trained = begun["selection"]["reward_threshold"], {*begun["train"]}
-    except (OSError, ValueError, KeyError, TypeError):
+    except (KeyError, TypeError):
         return settings
     raft = settings.raft
     first_default = FIRST_DEFAULTS["RaftSettings.reward_threshold"]

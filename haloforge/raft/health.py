@@ -6,12 +6,11 @@ Rising rewards can hide that: one accepted program for every problem compiles we
 from array import array
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 
-if TYPE_CHECKING:
-    from haloforge.benchmark.scoring import Answer  # which imports the configuration
+from haloforge.verify.answers import Answer
 
 Array = np.ndarray[Any, Any]
 FEW_STEPS = 10
@@ -49,7 +48,7 @@ class HealthMeter:
         self._trivial = self._tokens = self._logprob_tokens = 0
         self._logprobs = 0.0
 
-    def add(self, problem: int, answer: "Answer", tokens: int, logprob_sum: float | None) -> None:
+    def add(self, problem: int, answer: Answer, tokens: int, logprob_sum: float | None) -> None:
         """Adds a sample of problem number `problem`."""
         self._problems.append(problem)
         self._forms.append(answer.form)

@@ -5,17 +5,14 @@ import os
 from pathlib import Path
 
 from haloforge.benchmark.measure import benchmark
-from haloforge.benchmark.results import alike
+from haloforge.benchmark.results import RESULTS, alike, read_result
 from haloforge.model.policy import Policy, resolve_policy
 from haloforge.raft.scores import Score as Score
 from haloforge.raft.scores import fallen, last_gain
 from haloforge.runtime.session import Session
-from haloforge.store.layout import EVAL, START_EVAL
+from haloforge.store.layout import BEST, BEST_RECORD, START_EVAL, CycleFolder
 from haloforge.store.run import write_atomic
 from haloforge.tasks.measured import eval_settings as eval_settings
-
-BEST = "best"
-BEST_RECORD = "best.json"
 
 
 class HeldOut:
@@ -31,21 +28,17 @@ class HeldOut:
                 "raft.eval_prompts (--eval-prompts FILE)"
             )
 
-    def score(self, policy: Policy, cycle: int) -> None:
-        """Scores the policy of `cycle`; stored samples are used again."""
-        if self._chosen.eval_prompts is None:
+    def score(self, policy: Policy | None, cycle: int) -> None:
+        """Scores the policy of `cycle`; stored samples are used again. If its adapter was deleted,
+        `policy` is None, and only a stored result counts."""
+        session, folder = self._session, CycleFolder(self._run, cycle).evaluation
+        if self._chosen.eval_prompts is None or not (policy or (folder / RESULTS).is_file()):
             return
-        settings = eval_settings(self._session.settings)
-        folder = self._run / f"cycle_{cycle}" / EVAL if cycle else self._run / START_EVAL
-        # Not on the model card: the best of several cycles has a score that is too high.
-        result = benchmark(
-            self._session,
-            policy,
-            folder,
-            settings=settings,
-            on_card=False,
-            like=self._run / START_EVAL,
-        )
+        if policy is None:
+            result = read_result(folder)
+        else:  # not on the model card: the best of several cycles has a score that is too high
+            settings, like = eval_settings(session.settings), self._run / START_EVAL
+            result = benchmark(session, policy, folder, settings=settings, on_card=False, like=like)
         results = alike({score.cycle: score.result for score in self.scores} | {cycle: result})
         self.scores = [Score(*each) for each in results.items()]
         last, best = self.scores[-1], self.best
@@ -66,9 +59,12 @@ class HeldOut:
         if not self.scores:
             return
         cycle = self.best.cycle
-        model = f"cycle_{cycle}_final" if cycle else None
+        model = CycleFolder(self._run, cycle).adapter.name if cycle else None
         best = self._run / BEST
-        if model:  # replaced atomically
+        if model and not (self._run / model).is_dir():
+            deleted = f"the adapter of cycle {cycle}, which is the best, was deleted"
+            self._session.report.warn(f"raft: warning: {deleted}")
+        if model and (self._run / model).is_dir():  # replaced atomically
             partial = best.with_name(f"{BEST}.{os.getpid()}.tmp")
             partial.unlink(missing_ok=True)
             partial.symlink_to(model)

@@ -21,7 +21,7 @@ from haloforge.runtime.sampling import Draw, draw_and_judge, left_of
 from haloforge.runtime.session import Session
 from haloforge.schema import Problem, digest
 from haloforge.store.clock import StageTimer
-from haloforge.store.layout import SECONDS
+from haloforge.store.layout import SECONDS, CycleFolder
 from haloforge.store.repairs import later_attempts
 from haloforge.store.shards import generated_tokens
 
@@ -41,7 +41,7 @@ class Rollouts:
     rates: LatestRates = field(default_factory=LatestRates, init=False)
 
     def samples(self, cycle: int) -> Path:
-        return self.output / f"cycle_{cycle}"
+        return CycleFolder(self.output, cycle).samples
 
     def cost(self) -> str:
         """A line that says what a cycle costs at most."""

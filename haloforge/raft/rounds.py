@@ -14,14 +14,14 @@ from typing import NamedTuple
 
 from haloforge.config.raft import RaftSettings
 from haloforge.schema import UNSCORED, Outcome, Problem
-from haloforge.store.reader import read_table
+from haloforge.store.judged import is_solved, read_joined
 from haloforge.store.run import read_record, write_atomic
 from haloforge.store.shards import sample_shards
 from haloforge.train.objectives import find_objective
 from haloforge.verify.settings import VerifySettings
 
 ROUNDS = "rounds.json"
-_VERDICT = ["outcome", "compiled", "tests_passed"]
+_READ = ["problem_id", "index", "outcome", "compiled", "tests_passed", "trivial"]
 MOST = 4
 """A problem gets at most so many times `raft.samples_per_prompt` answers."""
 
@@ -133,17 +133,12 @@ def _answers(folder: Path, until: Round, tested: Mapping[str, bool]) -> dict[str
     """The answers so far to the problems of the round `until`, without those of later rounds."""
     answers = {name: Answers() for name in until.problems}
     for path in sample_shards(folder):
-        samples = read_table(path, ["problem_id", "index"]).to_pylist()
-        verdicts = read_table(path.parents[1] / "verdicts" / path.name, _VERDICT).to_pylist()
-        for sample, verdict in zip(samples, verdicts, strict=True):
-            each = answers.get(sample["problem_id"])
-            if each is None or sample["index"] >= until.first + until.samples:
+        for row in read_joined(path, _READ).to_pylist():
+            each, outcome = answers.get(row["problem_id"]), row["outcome"]
+            if each is None or row["index"] >= until.first + until.samples or outcome in UNSCORED:
                 continue
-            if verdict["outcome"] in UNSCORED:
-                continue
-            passed = verdict["outcome"] == Outcome.PASSED
             each.scored += 1
-            each.solved += passed if tested[sample["problem_id"]] else verdict["compiled"]
-            each.compiled += verdict["compiled"]
-            each.partly += not passed and verdict["tests_passed"] > 0
+            each.solved += is_solved(outcome, row["trivial"], tested[row["problem_id"]])
+            each.compiled += row["compiled"]
+            each.partly += outcome != Outcome.PASSED and row["tests_passed"] > 0
     return answers

@@ -1,37 +1,30 @@
 """One pass over a cycle's samples: counts of all, and a few numbers of each training candidate."""
 
 from array import array
-from collections import Counter, deque
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections import Counter
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 import numpy as np
-import ray
 
-from haloforge.benchmark.scoring import Answer, AnswerReader
+from haloforge.benchmark.scoring import AnswerReader
 from haloforge.errors import InfraError
 from haloforge.raft.health import Array, Health, HealthMeter
 from haloforge.schema import UNSCORED, Outcome, Problem, digest
 from haloforge.store.dropped import Dropped
-from haloforge.store.reader import read_table
+from haloforge.store.judged import RIGHT, is_solved, read_joined
+from haloforge.verify.answers import Answer
 from haloforge.verify.settings import VerifySettings
 
-_Rows = list[dict[str, Any]]
 OUTCOMES = [outcome.value for outcome in Outcome]
-_SAMPLE = [
-    *("sample_id", "problem_id", "index", "completion"),
-    *("finish_reason", "num_tokens", "logprob_sum"),
-]
-_VERDICT = ["outcome", "compiled", "reward", "sandbox_tier"]
+_READ = ["sample_id", "problem_id", "index", "finish_reason", "num_tokens", "logprob_sum"]
+_READ += ["outcome", "reward", "sandbox_tier", "program_hash", "trivial"]
 # The shards hold 32-bit rewards, where 0.7 is 0.69999999.
 _REWARD_ROUNDING = 1e-6
-_ALONE = 20_000  # samples of which one process reads the answers before new ones could start
-_MOST_AHEAD = 16  # shards in memory; more tasks would wait for the one process that counts
 _COLUMNS = {"problem": "i", "index": "i", "reward": "f", "outcome": "b"}  # types as in `array`
 _COLUMNS |= {"solved": "b", "draw": "Q", "form": "Q", "shard": "i", "row": "i", "attempt": "b"}
 _COLUMNS |= {"cut_off": "b"}
-_RIGHT = {Outcome.PASSED, Outcome.COMPILED, Outcome.COMPILED_WITH_WARNINGS}
 
 
 class Candidates:
@@ -61,11 +54,10 @@ class Scan:
     """Counts and candidates of a cycle's samples.
 
     `has_tests` says of each problem whether answers to it are tested, not just compiled.
-    `judged` and `solved` count the scored samples of each problem; solved are those that passed, or
-    without tests those that compiled and are not trivial. `measured` has both counts, of the
-    samples with an index below `first_round` (None: all), as have `mean_reward` and `health`: later
-    rounds go to chosen problems. `dropped` counts the samples that are no candidates by rule, with
-    `best_only` also those below `threshold` (None: 1 for problems whose tests are run, 0.5 for
+    `judged` and `solved` count the scored samples of each problem. `measured` has both counts, of
+    the samples with an index below `first_round` (None: all), as have `mean_reward` and `health`:
+    later rounds go to chosen problems. `dropped` counts the samples that are no candidates by rule,
+    with `best_only` also those below `threshold` (None: 1 for problems whose tests are run, 0.5 for
     others, and none that fails a verifier of the user's own). `at_fault` has the ids of problems
     with faulty tests. Repairs are of another `attempt`, whose scan adds to the `candidates` of the
     first.
@@ -85,12 +77,11 @@ class Scan:
         self._first_round = first_round
         self._places = {problem.problem_id: place for place, problem in enumerate(problems)}
         self.has_tests = np.array([verify.tests(problem) for problem in problems], bool)
-        self._problems, self._verify = problems, verify
         self._reader = AnswerReader(problems, verify)
         self._thresholds = [
             threshold or (1.0 if verify.runs(problem) else 0.5) for problem in problems
         ]
-        self._outcomes = _RIGHT if threshold is None else set(Outcome)
+        self._outcomes = set(RIGHT if threshold is None else Outcome)
         self._seed, self._best_only = seed, best_only
         self._meter = HealthMeter()
         self._rewards: Counter[float] = Counter()
@@ -124,9 +115,8 @@ class Scan:
         if outcome in UNSCORED:
             self.dropped[outcome] += 1
             return
-        answer = answer or self._reader.read(sample, outcome, place)
-        solved = outcome == Outcome.PASSED if self.has_tests[place] else verdict["compiled"]
-        solved = solved and not answer.trivial
+        answer = answer or self._reader.read(sample, outcome, place, verdict)
+        solved = is_solved(outcome, answer.trivial, self.has_tests[place])
         if self._first_round is None or sample["index"] < self._first_round:
             self._meter.add(place, answer, sample["num_tokens"], sample["logprob_sum"])
             self._rewards[reward] += 1
@@ -168,36 +158,12 @@ class Scan:
     def read(self, shards: Sequence[Path], first: int = 0) -> None:
         """Adds the samples of `shards` (see `sample_shards`), numbered from `first`, with their
         verdicts. Raises InfraError for a shard that cannot be read."""
-        for number, rows in enumerate(self._answered(shards), first):
-            for row, each in enumerate(zip(*rows, strict=True)):
-                self.add(number, row, *each)
-
-    def _answered(self, shards: Sequence[Path]) -> Iterator[tuple[Sequence[Any], ...]]:
-        """The rows of each shard. Where there are many, Ray tasks on all nodes read their answers,
-        which takes most of the time, some shards ahead. All is counted here, in order, so that sums
-        of floats are the same."""
-        if not ray.is_initialized() or self._verify.own():
-            yield from _rows(shards)
-            return
-        task = ray.remote(num_cpus=0, scheduling_strategy="SPREAD")(answers_in)
-        cores = int(ray.cluster_resources().get("CPU", 1))
-        ahead: deque[tuple[_Rows, _Rows, Any]] = deque()
-        for samples, verdicts in _rows(shards):
-            if self.outcomes.total() < _ALONE:
-                yield samples, verdicts
-                continue
-            names = sorted({sample["problem_id"] for sample in samples} & self._places.keys())
-            problems = [self._problems[self._places[name]] for name in names]
-            outcomes = [verdict["outcome"] for verdict in verdicts]
-            answers = task.remote(problems, self._verify, samples, outcomes)
-            for sample in samples:
-                del sample["completion"]
-            ahead.append((samples, verdicts, answers))
-            if len(ahead) > min(cores, _MOST_AHEAD):
-                samples, verdicts, answers = ahead.popleft()
-                yield samples, verdicts, ray.get(answers)
-        for samples, verdicts, answers in ahead:
-            yield samples, verdicts, ray.get(answers)
+        for number, shard in enumerate(shards, first):
+            table = read_joined(shard, _READ)
+            if table["program_hash"].null_count:  # the programs have to be extracted again
+                table = read_joined(shard, [*_READ, "completion"])
+            for row, judged in enumerate(table.to_pylist()):
+                self.add(number, row, judged, judged)
 
     @property
     def mean_reward(self) -> float:
@@ -208,17 +174,6 @@ class Scan:
     @property
     def health(self) -> Health:
         return self._meter.health()
-
-
-def _rows(shards: Iterable[Path]) -> Iterator[tuple[_Rows, _Rows]]:
-    """The samples of each shard, and their verdicts."""
-    for path in shards:
-        samples = read_table(path, _SAMPLE).to_pylist()
-        judged = path.parents[1] / "verdicts" / path.name
-        verdicts = read_table(judged, _VERDICT).to_pylist()
-        if len(samples) != len(verdicts):
-            raise InfraError(f"{path}: has not as many rows as {judged}")
-        yield samples, verdicts
 
 
 def answers_in(

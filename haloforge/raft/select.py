@@ -19,6 +19,7 @@ from haloforge.raft.health import Health
 from haloforge.raft.rounds import first_round
 from haloforge.raft.scan import OUTCOMES, Scan
 from haloforge.schema import Outcome, Problem
+from haloforge.store.layout import TRAINED, CycleFolder
 from haloforge.store.reader import read_table
 from haloforge.store.repairs import later_attempts, repairs_table
 from haloforge.store.shards import sample_shards
@@ -131,7 +132,7 @@ def select(
     Reads the samples twice and holds some 50 bytes of each, 100 while sorting. Raises InfraError
     where they cannot be read.
     """
-    folder = run / f"cycle_{cycle}"
+    folder = CycleFolder(run, cycle).samples
     shards = sample_shards(folder)
     first = first_round(rules)
     scan = Scan(problems, verify, rules.reward_threshold, seed, objective.best_only, first)
@@ -156,7 +157,7 @@ def select(
     # A problem that only a later round solves would rest as too hard, just when it can teach.
     late = (scan.measured[1] == 0) & (scan.solved > 0)
     scan.candidates.dropped.write(folder, [problem.problem_id for problem in problems])
-    path = folder / training_set.TRAINED
+    path = folder / TRAINED
     training_set.write_training_set(path, parts, len(kept) + earlier.counts.kept)
     first_outcomes = np.array(OUTCOMES)[own["outcome"][is_first]]
     outcomes, numbers = np.unique(first_outcomes, return_counts=True)

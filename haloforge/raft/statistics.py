@@ -12,7 +12,7 @@ from haloforge.raft.scores import Score
 from haloforge.runtime.sampling import engine_restarts
 from haloforge.schema import num_scored
 from haloforge.store.clock import StageTimer
-from haloforge.store.layout import SECONDS, STATISTICS
+from haloforge.store.layout import INFO_FILE, METRICS, SECONDS, STATISTICS, CycleFolder
 from haloforge.store.repairs import later_attempts
 from haloforge.store.run import write_atomic
 from haloforge.store.shards import working_seconds
@@ -20,6 +20,14 @@ from haloforge.store.shards import working_seconds
 _TRAINING = [
     *("rows", "dropped_rows", "steps", "loss_first", "loss_last", "trained_tokens", "seconds"),
 ]
+
+
+def keep_record(cycle: CycleFolder) -> None:
+    """Copies what the adapter says of its training into the cycle's folder, unless it is there."""
+    for name in (METRICS, INFO_FILE):  # the record counts once it has the second
+        source, copy = cycle.adapter / name, cycle.record / name
+        if source.is_file() and not (copy.is_file() and copy.read_bytes() == source.read_bytes()):
+            write_atomic(copy, source.read_text())
 
 
 def write_statistics(run: Path, cycles: int, scores: Sequence[Score]) -> None:
@@ -31,8 +39,8 @@ def write_statistics(run: Path, cycles: int, scores: Sequence[Score]) -> None:
 
 def record(run: Path, cycle: int, score: Score | None) -> dict[str, Any]:
     """The record of a cycle; docs/raft.md explains the fields. Seconds are over all attempts."""
-    folder, adapter = run / f"cycle_{cycle}", run / f"cycle_{cycle}_final"
-    info = read_info(adapter)
+    own = CycleFolder(run, cycle)
+    folder, info = own.samples, read_info(own.recorded)
     training = info.training
     selection = training["selection"]
     judged = num_scored(selection["outcomes"])
@@ -45,7 +53,7 @@ def record(run: Path, cycle: int, score: Score | None) -> dict[str, Any]:
     return {
         "cycle": cycle,
         "policy": training.get("sampled_by", info.parent),
-        "adapter": adapter.name,
+        "adapter": own.adapter.name,
         "learning_rate": training.get("learning_rate"),
         "plan": training.get("plan"),
         "rounds": training.get("rounds"),

@@ -22,6 +22,7 @@ import pyarrow.parquet as pq
 from haloforge.errors import InfraError
 from haloforge.files.jsonl import LazyRows
 from haloforge.schema import Problem
+from haloforge.store.layout import TRAINED, CycleFolder
 from haloforge.store.reader import is_spoilt, read_batches
 from haloforge.tasks.problems import answer_start
 from haloforge.tasks.repair import asked_again
@@ -30,7 +31,6 @@ if TYPE_CHECKING:
     from transformers import PreTrainedTokenizerBase
 
 Array = np.ndarray[Any, Any]
-TRAINED = "trained.parquet"
 TRAINED_SCHEMA = pa.schema(
     [
         ("rank", pa.int64()),
@@ -173,7 +173,7 @@ class EarlierRows:
         kept = duplicates = over = 0
         unreadable: list[int] = []
         for number in range(cycle - 1, 0, -1):
-            path = run / f"cycle_{number}" / TRAINED
+            path = CycleFolder(run, number).samples / TRAINED
             stored = _read(path)
             if stored is None:
                 unreadable.append(number)

@@ -7,12 +7,12 @@ from typing import Any, NamedTuple
 
 from haloforge.api import JudgeSettings, problem_of, score
 from haloforge.errors import InputError
-from haloforge.schema import UNSCORED, Outcome, Problem, Verdict
+from haloforge.schema import UNSCORED, Problem, Verdict
+from haloforge.store.judged import RIGHT, is_solved
 from haloforge.tasks.forms.cases import COLUMNS, judge_fields
 from haloforge.tasks.samples import JUDGED
-from haloforge.verify.extract import Wanted, answer_of, extract
+from haloforge.verify.extract import Wanted, extract
 from haloforge.verify.statements import names_of
-from haloforge.verify.trivial import does_nothing
 
 _ONLY_TESTS = ("test_list", "testcases", "unit_tests", "asserts")
 _MAY_BE_SOLUTIONS = ("ground_truth", "answer")
@@ -42,8 +42,7 @@ class Judged(NamedTuple):
     @property
     def solved(self) -> bool:
         """Whether the program passed its tests or, without tests, compiled and is not trivial."""
-        compiled = (Outcome.COMPILED, Outcome.COMPILED_WITH_WARNINGS)
-        return self.verdict.outcome in (Outcome.PASSED, *compiled) and not self.trivial
+        return is_solved(self.verdict.outcome, self.trivial)
 
     @property
     def is_scored(self) -> bool:
@@ -82,10 +81,7 @@ def judge(
     """The verdict on each completion."""
     problems = [_as_written(*pair) for pair in zip(problems, completions, strict=True)]
     verdicts = score(completions, problems, settings=settings)
-    return [
-        Judged(verdict, _is_trivial(completion, problem, verdict))
-        for completion, problem, verdict in zip(completions, problems, verdicts, strict=True)
-    ]
+    return [Judged(each, bool(each.trivial) and each.outcome in RIGHT) for each in verdicts]
 
 
 def _is_filled(value: Any) -> bool:
@@ -138,10 +134,3 @@ def _as_written(problem: Problem, completion: str) -> Problem:
     if name in defined and "Solution" not in defined and not is_method:
         return problem.model_copy(update={"entry_point": name})
     return problem
-
-
-def _is_trivial(completion: str, problem: Problem, verdict: Verdict) -> bool:
-    if verdict.outcome not in (Outcome.COMPILED, Outcome.COMPILED_WITH_WARNINGS):
-        return False
-    answer = answer_of({"completion": completion}, problem, "auto", own=False)
-    return bool(answer and answer.language and does_nothing(answer.code, answer.language))

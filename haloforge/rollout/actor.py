@@ -16,6 +16,7 @@ from haloforge.errors import InfraError, ResourceError
 from haloforge.model.places import base_on_this_node, on_this_node
 from haloforge.model.policy import Policy
 from haloforge.model.probe import PolicyCheck
+from haloforge.ray_internals import state
 from haloforge.rollout.engine import Engine, EngineSpec, Prompt, engine_kind
 from haloforge.rollout.merged import prepare
 from haloforge.rollout.settings import SKIP_CHECK, Sampling
@@ -269,7 +270,7 @@ def own_cores() -> tuple[int, ...]:
     """
     context = ray.get_runtime_context()
     me, node = context.get_actor_id(), context.get_node_id()
-    table = ray._private.state.actors()
+    table = state.actors()
     engines = {me} | {
         actor
         for actor, row in table.items()

@@ -15,6 +15,7 @@ from haloforge.model.bases import Base
 from haloforge.model.policy import Policy
 from haloforge.model.probe import PolicyCheck
 from haloforge.placement import Placement
+from haloforge.ray_internals import actor_id, state
 from haloforge.rollout.actor import EngineActor
 from haloforge.rollout.engine import ENGINE_DIED, EngineSpec
 from haloforge.rollout.settings import RolloutSettings
@@ -159,14 +160,14 @@ class EnginePool:
 
     def restarts(self) -> int:
         """Restarts of engines since the pool started."""
-        return sum(state["NumRestarts"] for state in self._states())
+        return sum(row["NumRestarts"] for row in self._states())
 
     def alive(self) -> int:
         """How many engines have their place on a node now."""
-        return sum(state["State"] == "ALIVE" for state in self._states())
+        return sum(row["State"] == "ALIVE" for row in self._states())
 
     def _states(self) -> Iterator[dict[str, Any]]:
-        return (ray._private.state.actors(engine._actor_id.hex()) for engine in self._started)
+        return (state.actors(actor_id(engine)) for engine in self._started)
 
     def new_restarts(self) -> int:
         """Restarts since the last call, or since the pool started."""
@@ -203,9 +204,9 @@ def _places(engines: Sequence[ActorHandle]) -> Iterator[tuple[ActorHandle, tuple
     """Each engine with its rank among those of its node, by their ids as in `own_cores`, and their
     number; None for one that is being restarted. Asks Ray once, as its table may hold tens of
     thousands of actors."""
-    actors = ray._private.state.actors()
-    ordered = sorted(engines, key=lambda engine: engine._actor_id.hex())
-    rows = [actors[engine._actor_id.hex()] for engine in ordered]
+    actors = state.actors()
+    ordered = sorted(engines, key=actor_id)
+    rows = [actors[actor_id(engine)] for engine in ordered]
     nodes = [row["Address"]["NodeID"] if row["State"] == "ALIVE" else None for row in rows]
     totals, ranks = Counter(nodes), Counter[str | None]()
     for engine, node in zip(ordered, nodes, strict=True):

@@ -19,6 +19,7 @@ from ray.util.annotations import RayDeprecationWarning
 from haloforge.errors import InfraError, first_line
 from haloforge.groups import HAND_ON_S, group
 from haloforge.model.policy import Policy
+from haloforge.ray_internals import buffer_blocks
 from haloforge.rollout.budget import Budget
 from haloforge.rollout.engine import ENGINE_DIED, Prompt
 from haloforge.rollout.pool import EnginePool
@@ -346,10 +347,7 @@ def rollout_stage(
         # Each proxy starts with another engine, or all would use the same few.
         tables.append(pa.table({"number": own, "part": np.full(len(own), place)}))
     requests = ray.data.from_arrow(tables)
-    requests.context.target_max_block_size = 1  # bytes: a block ends after each group
-    # By default a task pauses when two of its blocks are not fetched yet, which Ray does at most
-    # ten times a second.
-    requests.context._max_num_blocks_in_streaming_gen_buffer = _GROUPS_TO_FETCH
+    buffer_blocks(requests, _GROUPS_TO_FETCH)
     with warnings.catch_warnings():
         # Ray deprecates `max_retries`, but has no replacement for a single operator.
         warnings.simplefilter("ignore", RayDeprecationWarning)

@@ -1,6 +1,5 @@
 """Says in one line why vLLM cannot run a model, and what would work."""
 
-import json
 import re
 import time
 from collections.abc import Mapping
@@ -11,6 +10,8 @@ from typing import Any
 import ray
 
 from haloforge.errors import ResourceError, first_line
+from haloforge.model.architecture import config_in
+from haloforge.ray_internals import worker
 from haloforge.rollout.engine import NOT_ON_CPU
 
 # The error that ended one of vLLM's processes, in its log, unless it points to another process.
@@ -38,7 +39,7 @@ def require_cpu_kernels(
 def require_importable(folder: Path) -> None:
     """Raises ResourceError if vLLM's code for the model in `folder` needs torchvision, and that is
     missing. Ray Serve would find that out only after several starts."""
-    config = json.loads((folder / "config.json").read_text())
+    config = config_in(folder)
     if "vision_config" not in config or find_spec("torchvision"):
         return
     from vllm import ModelRegistry
@@ -83,7 +84,7 @@ def logged_cause() -> str | None:
     if not ray.is_initialized():
         return None
     time.sleep(_LOG_S)  # until Ray's thread has written the log
-    log = Path(ray._private.worker.global_worker.get_out_file_path())
+    log = Path(worker.global_worker.get_out_file_path())
     return cause_in(log.read_text(errors="replace"))
 
 

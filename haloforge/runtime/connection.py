@@ -16,6 +16,7 @@ from haloforge.console.progress import Report
 from haloforge.console.quiet import cluster_errors_to_stderr, loggers_to_files, quiet_ray_data
 from haloforge.errors import InputError, ResourceError, first_line
 from haloforge.model.precision import torch_build
+from haloforge.ray_internals import node
 from haloforge.runtime.driver import LOADED
 from haloforge.runtime.private_ray import NICENESS, private_ray
 
@@ -89,4 +90,4 @@ def ray_logs() -> Path | None:
 
 
 def log_folder() -> Path:
-    return Path(ray._private.worker._global_node.get_logs_dir_path())
+    return Path(node().get_logs_dir_path())

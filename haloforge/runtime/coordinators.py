@@ -22,6 +22,7 @@ from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 from haloforge.console.quiet import quiet_ray_data
 from haloforge.groups import JudgedTables, Worked
 from haloforge.placement import Fleet
+from haloforge.ray_internals import actor_id, state
 from haloforge.rollout.budget import Budget
 from haloforge.rollout.pool import EnginePool
 from haloforge.rollout.settings import Sampling
@@ -124,7 +125,7 @@ def _coordinated(parts: list[Pass], worked: Worked) -> JudgedTables:
 
 def _beside(engine: ActorHandle) -> NodeAffinitySchedulingStrategy | str:
     """The engine's node, or any while it has none."""
-    found = ray._private.state.actors(engine._actor_id.hex())
+    found = state.actors(actor_id(engine))
     if found["State"] != "ALIVE":
         return "SPREAD"
     return NodeAffinitySchedulingStrategy(found["Address"]["NodeID"], soft=True)

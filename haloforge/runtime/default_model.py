@@ -1,6 +1,5 @@
 """The model of a run that names none."""
 
-import json
 from contextlib import suppress
 from pathlib import Path
 
@@ -9,7 +8,8 @@ import yaml
 from haloforge.model.bases import BUNDLED, default_base, is_revision, resolve_base
 from haloforge.model.former import FORMER, FORMER_DIGEST
 from haloforge.model.policy import Policy, resolve_policy
-from haloforge.store.layout import IDENTITY
+from haloforge.store.layout import CONFIG, IDENTITY
+from haloforge.store.run import stored_identity
 
 FORMER_GPU_DEFAULT = "Qwen/Qwen2.5-Coder-7B"
 
@@ -27,19 +27,18 @@ def policy_of_run(name: str, run: Path | None) -> Policy:
     a 4-bit copy, it still does."""
     if name == BUNDLED and run is not None:
         for path in (run / IDENTITY, *run.glob(f"*/{IDENTITY}"), *run.glob(f"*/*/{IDENTITY}")):
-            with suppress(OSError, ValueError, KeyError, TypeError):
-                is_archive = ".old-" in str(path.relative_to(run))
-                if not is_archive and json.loads(path.read_text())["policy"] == FORMER_DIGEST:
-                    return resolve_policy(name, lambda _: resolve_base(FORMER))
+            is_archive = ".old-" in str(path.relative_to(run))
+            if not is_archive and stored_identity(path.parent).get("policy") == FORMER_DIGEST:
+                return resolve_policy(name, lambda _: resolve_base(FORMER))
     return resolve_policy(name)
 
 
 def began_with_former_default(run: Path) -> bool:
     """Whether the folder `run` holds a run of SFT, RAFT or a benchmark on FORMER_GPU_DEFAULT."""
     with suppress(OSError, ValueError, KeyError, TypeError, yaml.YAMLError):
-        model = yaml.safe_load((run / "config.yaml").read_text())["model"]
+        model = yaml.safe_load((run / CONFIG).read_text())["model"]
         if model is not None:
             return bool(model == FORMER_GPU_DEFAULT)
         # Only earlier versions left the name out. Their default on CPUs was not from the hub.
-        return is_revision(json.loads((run / IDENTITY).read_text())["policy"])
+        return is_revision(stored_identity(run)["policy"])
     return False

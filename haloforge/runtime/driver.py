@@ -8,6 +8,8 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any
 
+from haloforge import ray_internals
+
 GB = 2**30
 LIBRARY = "libnvidia-ml.so.1"
 LOADED = Path("/proc/driver/nvidia/version")
@@ -50,7 +52,7 @@ def ask_driver(loaded: Path = LOADED) -> Driver | None:
     try:  # NVIDIA's own package, which comes with vLLM for GPUs, or Ray's copy
         nvml = import_module("pynvml")
     except ImportError:
-        nvml = import_module("ray._private.thirdparty.pynvml")
+        nvml = ray_internals.pynvml
     try:
         nvml.nvmlInit()
         try:

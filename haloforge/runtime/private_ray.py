@@ -19,10 +19,9 @@ from pathlib import Path
 from typing import Any
 
 import ray
-from ray._common.utils import get_default_system_temp_dir
-from ray._private import parameter, ray_constants, services
-from ray._raylet import AuthenticationTokenLoader, Config  # type: ignore[attr-defined]  # of C++
 
+from haloforge import ray_internals as internals
+from haloforge.ray_internals import parameter, ray_constants, services
 from haloforge.runtime import ray_program
 from haloforge.runtime.reaper import clear, start_reaper
 from haloforge.store.cache import cache_folder
@@ -38,7 +37,7 @@ _LOGS_KEPT_S = 7 * 24 * 3600.0
 def private_ray(**options: Any) -> Iterator[tuple[Any, Path]]:
     """Starts a Ray by `ray.init` with these `options`, which ends with the block. Yields what that
     returned, and the file that holds the token."""
-    temporary = Path(get_default_system_temp_dir())
+    temporary = Path(internals.get_default_system_temp_dir())
     temporary.mkdir(parents=True, exist_ok=True)
     _clear_earlier(temporary)
     with _folder(temporary) as (folder, lock):
@@ -50,7 +49,7 @@ def private_ray(**options: Any) -> Iterator[tuple[Any, Path]]:
                 # Ray opens its own folder to all users, so it is inside the private one.
                 own = str(folder / "ray")
                 context = ray.init("local", include_dashboard=True, _temp_dir=own, **options)
-            started = ray._private.worker._global_node.all_processes.values()
+            started = internals.node().all_processes.values()
             heads = [info.process.pid for infos in started for info in infos]
             reaper = start_reaper(heads, folder, lock)
             try:
@@ -124,8 +123,8 @@ def _set(values: Mapping[str, str | None]) -> None:
         else:
             os.environ[name] = value
     # Ray has read both already.
-    Config.initialize("")
-    AuthenticationTokenLoader.instance().reset_cache()
+    internals.Config.initialize("")
+    internals.AuthenticationTokenLoader.instance().reset_cache()
 
 
 _command = services._build_python_executable_command_memory_profileable

@@ -11,8 +11,9 @@ from pathlib import Path
 from typing import Any
 
 import prometheus_client
-from ray._common.usage import usage_lib
-from ray._private.authentication.authentication_utils import validate_request_token
+
+sys.path[0] = str(Path(__file__).parents[2])  # for a checkout that is not installed
+from haloforge.ray_internals import usage_lib, validate_request_token  # noqa: E402
 
 _Application = Callable[[dict[str, Any], Callable[..., Any]], Iterable[bytes]]
 _make_application = prometheus_client.make_wsgi_app

@@ -7,15 +7,10 @@ from haloforge.errors import InfraError
 from haloforge.runtime.sampling import Draw, draw_and_judge
 from haloforge.runtime.session import Session
 from haloforge.schema import Problem, Repair
+from haloforge.store.layout import attempt_folder
 from haloforge.store.outputs import archive
 from haloforge.store.reader import is_spoilt
-from haloforge.store.repairs import (
-    REPAIRS,
-    attempt_folder,
-    later_attempts,
-    read_repairs,
-    write_repairs,
-)
+from haloforge.store.repairs import REPAIRS, later_attempts, read_repairs, write_repairs
 from haloforge.store.shards import lost_ids, read_judged
 from haloforge.tasks.chat import render_prompt
 from haloforge.tasks.problems import answer_start

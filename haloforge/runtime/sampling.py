@@ -39,6 +39,7 @@ from haloforge.store.shards import (
     generated_tokens,
     lost_ids,
     read_judged,
+    stored_restarts,
     working_seconds,
 )
 from haloforge.tasks.chat import begun_answer, encode_prefix, opened_reasoning, render_prompt
@@ -189,14 +190,7 @@ def engine_restarts(folder: Path) -> int:
     """How many engines died and were restarted for the samples in `folder`, for later attempts and
     in its folder `eval`: while those were made, or since the stage before. A count that cannot be
     read is 0."""
-    return sum(map(_stored_restarts, (folder, *later_attempts(folder), folder / EVAL)))
-
-
-def _stored_restarts(folder: Path) -> int:
-    try:
-        return int((folder / ENGINE_RESTARTS).read_text())
-    except (OSError, ValueError):
-        return 0
+    return sum(map(stored_restarts, (folder, *later_attempts(folder), folder / EVAL)))
 
 
 class _EngineWatch:
@@ -232,7 +226,7 @@ class _EngineWatch:
             died = f"{self._title}: {restarts} engines died"
             self._report.say(f"{died} and were restarted; their requests were sent again")
             self._observer.restarted(ENGINE, restarts)
-            total = _stored_restarts(self._folder) + restarts
+            total = stored_restarts(self._folder) + restarts
             self.note = f"engines restarted: {total}"
             self._report.failed(died)
             write_atomic(self._folder / ENGINE_RESTARTS, str(total))

@@ -21,7 +21,7 @@ from haloforge.plan.memory import tuned_for_gpu
 from haloforge.plan.shape import shape_at
 from haloforge.runtime.session import Session
 from haloforge.schema import Message
-from haloforge.store.layout import METRICS, TENSORBOARD, TRAINING
+from haloforge.store.layout import METRICS, TENSORBOARD, training_folder
 from haloforge.store.run import read_record, write_atomic
 from haloforge.tasks.chat import ensure_template
 from haloforge.train.metrics import StepMetrics
@@ -61,7 +61,7 @@ def update_policy(
     """
     session.rest_engines()
     place = session.room_for_trainers()
-    work = _work(target)
+    work = training_folder(target)
     asked, settings = settings, fitted(settings, len(rows), place, _begun_with(work))
     plan, workers = StepPlan.of([1] * len(rows), settings), settings.workers or 1
     title = f"train {stage}" + (f" cycle {cycle}" if cycle else "")
@@ -193,10 +193,5 @@ def check_trainable(policy: Policy, settings: TrainSettings) -> None:
 def is_trained(target: Path) -> bool:
     """Whether training of `target` has ended; if so, removes what a kill left of its work."""
     if target.is_dir():
-        shutil.rmtree(_work(target), ignore_errors=True)
+        shutil.rmtree(training_folder(target), ignore_errors=True)
     return target.is_dir()
-
-
-def _work(target: Path) -> Path:
-    """The folder from which a training that was stopped resumes."""
-    return target.with_name(f"{target.name}{TRAINING}")

@@ -8,8 +8,7 @@ import threading
 import time
 from typing import Self
 
-from ray.data._internal.execution.streaming_executor import StreamingExecutor
-
+from haloforge.ray_internals import StreamingExecutor
 from haloforge.runtime.each_node import alive_nodes
 
 PATIENCE_S = 60.0

@@ -5,7 +5,6 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
 from ray import serve
-from ray.llm._internal.serve.core.configs.openai_api_models import to_model_metadata
 from ray.serve.llm import LLMConfig, build_llm_deployment
 
 from haloforge import __version__
@@ -16,6 +15,7 @@ from haloforge.model.architecture import text_values
 from haloforge.model.bases import Base
 from haloforge.model.tokenizer import load_tokenizer
 from haloforge.placement import Placement, fleet
+from haloforge.ray_internals import openai_api_models
 from haloforge.rollout.engine import EngineSpec
 from haloforge.rollout.settings import MAX_NUM_SEQS
 from haloforge.rollout.vllm_engine import engine_arguments, lora_capacity
@@ -72,7 +72,7 @@ def build(settings: Settings, catalogue: Catalogue, room: Placement) -> "Applica
         config, stop_ids = llm_config(name, policy.base, capacity, settings, room)
         length = config.engine_kwargs["max_model_len"]
         length = None if length == _ALL_THAT_FIT else length
-        card = to_model_metadata(name, config)
+        card = openai_api_models.to_model_metadata(name, config)
         greedy = settings.rollout.temperature == 0
         bases[name] = ServedBase(policy, card, stop_ids, not on_cpu, length, greedy)
         sources = catalogue.sources_of(name)

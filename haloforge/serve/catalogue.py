@@ -10,12 +10,13 @@ from typing import NamedTuple
 
 from haloforge.errors import HaloforgeError, InputError
 from haloforge.model.bases import Base, at_revision, check_name, resolve_base
+from haloforge.model.names import is_model
 from haloforge.model.policy import Policy, resolve_policy
+from haloforge.store.layout import IDENTITY, cycle_of
 
 LATEST = "latest"
 _REFRESH_S = 2.0
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._/-]*")
-_CYCLE = re.compile(r"cycle_(\d+)_final")
 _SHOWN_DIGITS = 12
 
 
@@ -206,8 +207,8 @@ class Catalogue:
                 self.faults[name] = str(error)
                 continue
             found.append(served)
-            if match := _CYCLE.fullmatch(adapter.name):
-                cycles[int(match.group(1))] = served
+            if (cycle := cycle_of(adapter)) and cycle.adapter == adapter:
+                cycles[cycle.number] = served
         if cycles:
             newest = cycles[max(cycles)]
             # First, as clients that name no model take the first.
@@ -246,7 +247,7 @@ def _source(text: str, check: bool) -> Source:
         model = str(folder.absolute())
     if check and not _is_run(Path(model)):
         check_name(model)
-        if folder.is_dir() and (folder / "run.json").exists():
+        if folder.is_dir() and (folder / IDENTITY).exists():
             if whole := sorted(folder.glob("*/config.json")):
                 raise InputError(
                     f"{model}: this run trained all weights: name one of its models, such as "
@@ -258,10 +259,7 @@ def _source(text: str, check: bool) -> Source:
 
 def _is_run(folder: Path) -> bool:
     """Whether it holds adapters and is no model itself."""
-    own = ("adapter_config.json", "config.json")
-    return any(folder.glob("*/adapter_config.json")) and not any(
-        (folder / name).is_file() for name in own
-    )
+    return any(folder.glob("*/adapter_config.json")) and not is_model(folder)
 
 
 def _usual_name(model: str) -> str:

@@ -14,13 +14,6 @@ from fastapi.exceptions import RequestValidationError
 from fastapi.middleware.cors import CORSMiddleware
 from fastapi.responses import JSONResponse
 from ray.exceptions import RayError
-from ray.llm._internal.serve.core.configs.openai_api_models import (
-    ErrorInfo,
-    ErrorResponse,
-    ModelCard,
-    ModelList,
-)
-from ray.llm._internal.serve.core.ingress import ingress as rays
 from ray.serve.handle import DeploymentHandle
 from ray.serve.llm.ingress import OpenAiIngress, make_fastapi_ingress
 from ray.serve.llm.openai_api_models import ChatCompletionRequest, CompletionRequest
@@ -36,12 +29,14 @@ from haloforge.errors import HaloforgeError, InputError
 from haloforge.hosts import EVERYWHERE, host_name, is_address, is_local
 from haloforge.model.policy import Policy
 from haloforge.model.probe import PolicyCheck
+from haloforge.ray_internals import ingress as rays
+from haloforge.ray_internals import openai_api_models as api
 from haloforge.serve.catalogue import Catalogue, Served
 from haloforge.serve.replica import RefusedError, stay_on_loopback
 from haloforge.serve.verified import FIELD, VerifiedAnswers, last_text
 
 
-class Card(ModelCard):
+class Card(api.ModelCard):
     """Ray's, with `created`, which clients require (here the start of the server), and the most
     tokens of prompt and answer together (None: no engine has reported them yet)."""
 
@@ -51,7 +46,7 @@ class Card(ModelCard):
     max_model_len: int | None
 
 
-class Cards(ModelList):
+class Cards(api.ModelList):
     """The response to GET /v1/models."""
 
     data: list[Card]
@@ -86,7 +81,7 @@ class ServedBase(NamedTuple):
     engines), and whether clients that name no temperature get the likeliest answer."""
 
     policy: Policy
-    card: ModelCard
+    card: api.ModelCard
     stop_token_ids: list[int]
     takes_seed: bool
     max_model_len: int | None = None
@@ -222,9 +217,9 @@ class Ingress(OpenAiIngress):
         )
 
 
-def _error_in(answer: Any) -> ErrorInfo | None:
+def _error_in(answer: Any) -> api.ErrorInfo | None:
     first = answer[0] if isinstance(answer, list) else answer  # a stream comes in lists
-    return first.error if isinstance(first, ErrorResponse) else None
+    return first.error if isinstance(first, api.ErrorResponse) else None
 
 
 def error_response(error: RefusedError) -> Response:

@@ -1,8 +1,8 @@
 """What all replicas of the server share, without the weight of an engine."""
 
 import ray
-from ray._common.network_utils import is_localhost
-from ray.serve._private import replica
+
+from haloforge.ray_internals import is_localhost, replica
 
 
 class RefusedError(Exception):

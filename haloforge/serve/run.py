@@ -11,6 +11,7 @@ from ray.serve.schema import ApplicationStatus, ApplicationStatusOverview
 from haloforge.console.quiet import loggers_to_files
 from haloforge.errors import InfraError, InputError, ResourceError, first_line
 from haloforge.hosts import EVERYWHERE, LOCAL
+from haloforge.ray_internals import _get_global_client
 from haloforge.runtime.session import Session
 from haloforge.serve.app import API_KEY, api_key, build
 from haloforge.serve.catalogue import Catalogue
@@ -75,7 +76,7 @@ def _listen(session: Session) -> str:
         serve.start(proxy_location="HeadOnly", http_options={"host": host, "port": port})
     except (RayServeException, RuntimeError, TimeoutError) as error:
         raise ResourceError(f"Ray Serve does not start: {first_line(error)}") from error
-    actual = serve.context._get_global_client().http_config
+    actual = _get_global_client().http_config
     if (actual.host, actual.port) != (host, port):
         raise ResourceError(
             f"Ray Serve of this cluster listens at {actual.host}:{actual.port} already: give "

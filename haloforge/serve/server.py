@@ -14,8 +14,6 @@ from functools import partial
 from pathlib import Path
 
 from ray import serve
-from ray.llm._internal.serve.core.configs.llm_config import DiskMultiplexConfig
-from ray.llm._internal.serve.engines.vllm import vllm_models
 from ray.serve.llm import LLMConfig
 from ray.serve.llm.deployment import LLMServer
 
@@ -25,6 +23,7 @@ from haloforge.model.places import base_on_this_node, on_this_node
 from haloforge.model.policy import Policy
 from haloforge.model.probe import PolicyCheck, Probe
 from haloforge.model.tokenizer import tokenizer_folder
+from haloforge.ray_internals import DiskMultiplexConfig, vllm_models
 from haloforge.rollout.settings import SKIP_CHECK
 from haloforge.rollout.vllm_engine import prepare_process, prompt_logprobs
 from haloforge.rollout.vllm_failures import (

@@ -18,10 +18,10 @@ from haloforge.runtime.session import Session
 from haloforge.stages.preflight import check_pipeline
 from haloforge.stages.sft import sft
 from haloforge.store.clock import StageTimer
-from haloforge.store.layout import IDENTITY, SECONDS
+from haloforge.store.layout import SECONDS
 from haloforge.store.outputs import archive, claim
 from haloforge.store.remote import run_folder
-from haloforge.store.run import write_atomic
+from haloforge.store.run import stored_identity, write_atomic
 from haloforge.tasks.measured import with_long_context
 
 SUMMARY = "summary.json"
@@ -90,11 +90,9 @@ def pipeline(settings: Settings, fresh: bool = False) -> dict[str, Result]:
 
 def _of_another(folder: Path, policy: Policy) -> bool:
     """Whether the benchmark in `folder` is that of another policy."""
-    try:
-        begun = json.loads((folder / IDENTITY).read_text())
-        return bool((begun["policy"], begun["weights"]) != (policy.identity, policy.digest))
-    except (OSError, ValueError, KeyError, TypeError):
-        return False
+    begun = stored_identity(folder)
+    stored = begun.get("policy"), begun.get("weights")
+    return None not in stored and stored != (policy.identity, policy.digest)
 
 
 @contextmanager

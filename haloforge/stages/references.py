@@ -11,6 +11,7 @@ from haloforge.runtime.session import Session
 from haloforge.runtime.toolchains import check_problems
 from haloforge.schema import Outcome, Problem, Verdict
 from haloforge.stages.rescore import judge_all
+from haloforge.store.judged import is_solved
 from haloforge.store.outputs import Outputs, never
 from haloforge.tasks.measured import read_source
 from haloforge.verify.references import reference_samples, reference_settings
@@ -62,7 +63,7 @@ def check_references(session: Session, problems: Sequence[Problem]) -> list[Refe
     results = []
     for key, problem in variants.items():
         verdict = verdicts[key]
-        holds = verdict.outcome is Outcome.PASSED if has_tests(problem) else verdict.compiled
+        holds = is_solved(verdict.outcome, tested=has_tests(problem))
         results.append(ReferenceResult(problem, str(problem.language), verdict, holds))
     return results
 

@@ -23,6 +23,7 @@ from haloforge.runtime.session import Session
 from haloforge.runtime.toolchains import check_problems
 from haloforge.schema import UNSCORED, VERDICT_SCHEMA, Outcome, Problem, Verdict
 from haloforge.store import shards
+from haloforge.store.layout import COMMITS, SAMPLES, VERDICTS
 from haloforge.store.layout import IDENTITY as RUN
 from haloforge.store.lock import LOCK, release
 from haloforge.store.outputs import Outputs, is_free
@@ -193,7 +194,7 @@ def _assemble(rescoring: Rescoring) -> None:
 def _remove(work: Path) -> None:
     """Commits first, so that none names a file that is gone, and last the run's identity, by which
     the folder is known for ours."""
-    for name in ("commits", "samples", "verdicts"):
+    for name in (COMMITS, SAMPLES, VERDICTS):
         shutil.rmtree(work / name, ignore_errors=True)
     shutil.rmtree(work, ignore_errors=True)
 

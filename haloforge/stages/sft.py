@@ -1,6 +1,5 @@
 """Supervised fine-tuning (SFT), the stage before RAFT."""
 
-import json
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -14,8 +13,8 @@ from haloforge.model.policy import Policy, resolve_policy
 from haloforge.runtime.session import Session
 from haloforge.runtime.update import check_trainable, fitted, is_trained, tuned, update_policy
 from haloforge.schema import Message, digest, digest_of
-from haloforge.store.layout import FINAL, IDENTITY
-from haloforge.store.run import identity_of, open_run
+from haloforge.store.layout import FINAL
+from haloforge.store.run import identity_of, open_run, stored_identity
 from haloforge.tasks.chat import ensure_template
 from haloforge.tasks.keys import question_digest
 from haloforge.tasks.sft import common_system, hold_out, read_sft
@@ -72,8 +71,8 @@ def sft(session: Session, policy: Policy, output: Path, fresh: bool = False) -> 
 def inputs_of(settings: Settings, output: Path) -> Inputs:
     """The inputs of the run in `output`: as an earlier release read them, if that began it."""
     inputs = read_inputs(settings)
-    with suppress(OSError, ValueError, TypeError, KeyError, InputError):
-        stored = json.loads((output / IDENTITY).read_text())
+    with suppress(KeyError, InputError):
+        stored = stored_identity(output)
         begun = stored["data"], stored.get("validation", digest_of([]))
         earlier = (read_inputs(settings, beside, keep_empty=True) for beside in (True, False))
         for each in chain([inputs], earlier):

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from haloforge.errors import InfraError
-from haloforge.store.layout import CORRUPT
+from haloforge.store.layout import COMMITS, CORRUPT, SAMPLES
 from haloforge.store.reader import GoneError, reading
 
 _MANIFEST = re.compile(rf"\d{{6,}}\.json({re.escape(CORRUPT)})?")
@@ -23,6 +23,10 @@ class Commit(NamedTuple):
     seconds: float = 0.0
     replaces: tuple[str, ...] = ()
     stamp: tuple[int, ...] = ()
+
+    def file(self, kind: str = SAMPLES) -> Path:
+        """Its shard of SAMPLES or of VERDICTS."""
+        return self.manifest.parents[1] / kind / self.shard
 
 
 class Listing(NamedTuple):
@@ -84,7 +88,7 @@ def read_commit(path: Path, known: Commit | None = None) -> Commit:
 def manifests(folder: Path, corrupt: bool = False) -> list[Path]:
     """The manifests in `folder`, in their order, including replaced ones; with `corrupt` also
     those that were archived."""
-    commits = folder / "commits"
+    commits = folder / COMMITS
     try:
         with reading(commits), os.scandir(commits) as entries:
             names = sorted(each.name for each in entries if _MANIFEST.fullmatch(each.name))

@@ -1,4 +1,8 @@
-"""Names of the files and folders in a run's folder that more than one part reads."""
+"""The layout of a run's folder. No other module spells the name of a cycle's folder."""
+
+import re
+from pathlib import Path
+from typing import NamedTuple
 
 IDENTITY = "run.json"
 """What decided the samples of a run (store/run.py): its first file."""
@@ -37,3 +41,84 @@ REPORT = "report.html"
 """The report of the run, as a page."""
 TENSORBOARD = "tensorboard"
 """The folder of TensorBoard's files, in the run's and in that of what was trained."""
+CONFIG = "config.yaml"
+"""The settings of a run."""
+SAMPLES, VERDICTS, COMMITS = "samples", "verdicts", "commits"
+"""The subfolders of a folder of samples (store/shards.py)."""
+TRAINED = "trained.parquet"
+"""The samples that a cycle selected for training, in the cycle's folder."""
+INFO_FILE = "haloforge.json"
+"""The provenance of what was trained, in its folder."""
+BEST, BEST_RECORD = "best", "best.json"
+"""A link to the adapter with the best held-out score, and the same as a file."""
+_CYCLE = re.compile(r"cycle_([1-9]\d{0,5})(?:_final(?:\.training)?)?")
+_ATTEMPT = re.compile(r"attempt_(\d+)")
+
+
+class CycleFolder(NamedTuple):
+    """The folders of a cycle of the RAFT run in `run`. Cycle 0 stands for the policy that the run
+    started from, which has only an `evaluation`."""
+
+    run: Path
+    number: int
+
+    @property
+    def samples(self) -> Path:
+        """The folder of everything but the adapter."""
+        return self.run / f"cycle_{self.number}"
+
+    @property
+    def adapter(self) -> Path:
+        return self.run / f"cycle_{self.number}_final"
+
+    @property
+    def evaluation(self) -> Path:
+        return self.samples / EVAL if self.number else self.run / START_EVAL
+
+    @property
+    def record(self) -> Path:
+        """The folder with copies of the adapter's INFO_FILE and METRICS."""
+        return self.samples / "record"
+
+    @property
+    def recorded(self) -> Path:
+        """The folder to read those two files from. Both releases wrote them only in the adapter."""
+        return self.record if (self.record / INFO_FILE).is_file() else self.adapter
+
+
+class RunFolder(NamedTuple):
+    """The folder of a RAFT run."""
+
+    path: Path
+
+    def cycle(self, number: int) -> CycleFolder:
+        return CycleFolder(self.path, number)
+
+    def cycles(self) -> list[CycleFolder]:
+        """The cycles that have begun, in order."""
+        return sorted({cycle for path in self.path.glob("cycle_*") if (cycle := cycle_of(path))})
+
+    def trained(self) -> list[CycleFolder]:
+        """The cycles whose adapter is there, in order."""
+        return [cycle for cycle in self.cycles() if cycle.adapter.is_dir()]
+
+
+def cycle_of(path: Path) -> CycleFolder | None:
+    """The cycle that has `path` as its folder of samples, its adapter or its training's folder."""
+    match = _CYCLE.fullmatch(path.name)
+    return CycleFolder(path.parent, int(match[1])) if match else None
+
+
+def training_folder(model: Path) -> Path:
+    """The folder in which `model` is trained, and from which that training resumes."""
+    return model.with_name(f"{model.name}{TRAINING}")
+
+
+def attempt_folder(folder: Path, attempt: int) -> Path:
+    """Where the samples of `attempt` are, for first ones in `folder`."""
+    return folder / f"attempt_{attempt}"
+
+
+def attempt_of(folder: Path) -> int:
+    """The attempt whose samples are in `folder`; 1 unless they are repairs."""
+    return int(match[1]) if (match := _ATTEMPT.fullmatch(folder.name)) else 1

@@ -12,15 +12,11 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 
 from haloforge.schema import REPAIR_SCHEMA, Repair
+from haloforge.store.layout import attempt_folder
 from haloforge.store.reader import read_table
 from haloforge.store.run import appearing
 
 REPAIRS = "repairs.parquet"
-
-
-def attempt_folder(folder: Path, attempt: int) -> Path:
-    """Where the samples of `attempt` are, for first ones in `folder`."""
-    return folder / f"attempt_{attempt}"
 
 
 def later_attempts(folder: Path) -> list[Path]:

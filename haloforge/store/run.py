@@ -13,7 +13,7 @@ from pydantic import BaseModel
 from haloforge.errors import InfraError, InputError
 from haloforge.schema import digest, sample_id
 from haloforge.store.atomic import replacing
-from haloforge.store.layout import CORRUPT, IDENTITY, LOGS, TENSORBOARD
+from haloforge.store.layout import CORRUPT, IDENTITY, LOGS, SAMPLES, TENSORBOARD, RunFolder
 from haloforge.store.lock import check_there
 from haloforge.store.outputs import claim
 from haloforge.store.reader import read_batches
@@ -100,10 +100,8 @@ def _read_identity(path: Path, run: str) -> Identity | None:
 def _is_of(run: str, folder: Path) -> bool:
     """Whether the samples in `folder` are of `run`, whose id theirs derive from. Without samples,
     whether nothing was made: there is no file but logs and those directly in the folder."""
-    shards = (
-        path for place in (".", "cycle_*") for path in folder.glob(f"{place}/samples/*.parquet")
-    )
-    for shard in sorted(shards):
+    places = [folder, *(cycle.samples for cycle in RunFolder(folder).cycles())]
+    for shard in sorted(path for each in places for path in (each / SAMPLES).glob("*.parquet")):
         with suppress(InfraError):
             for batch in read_batches(shard, ["sample_id", "cycle", "problem_id", "index"], 1):
                 row = batch.to_pylist()[0]
@@ -139,6 +137,18 @@ def read_record(path: Path) -> dict[str, Any]:
     except (ValueError, TypeError):
         _archive_corrupt(path)
         return {}
+
+
+def peek_record(path: Path) -> dict[str, Any]:
+    """The JSON object in `path`, or an empty one if it cannot be read. Nothing is archived."""
+    with suppress(OSError, ValueError, TypeError):
+        return dict(json.loads(path.read_bytes()))
+    return {}
+
+
+def stored_identity(folder: Path) -> Identity:
+    """The identity of the run in `folder`; empty if none has begun there."""
+    return peek_record(folder / IDENTITY)
 
 
 def _archive_corrupt(path: Path) -> None:

@@ -20,7 +20,7 @@ import pyarrow.parquet as pq
 from haloforge.errors import InfraError
 from haloforge.schema import SAMPLE_SCHEMA, VERDICT_SCHEMA, Outcome
 from haloforge.store.commits import Commit, committed, list_commits, manifests, read_commit
-from haloforge.store.layout import CORRUPT
+from haloforge.store.layout import COMMITS, CORRUPT, ENGINE_RESTARTS, SAMPLES, VERDICTS
 from haloforge.store.reader import SAMPLE, is_spoilt, read_batches, read_table, reading
 from haloforge.store.remote import removed, renamed, tag_of
 from haloforge.store.run import appearing, write_atomic
@@ -29,7 +29,7 @@ COMMIT_ROWS = 4096
 _SHARD = re.compile(r"\d{6,}(-[0-9a-f]{8})?\.parquet(\.\d+\.tmp)?")
 _COMMIT_SECONDS = 10.0
 _LOOK_SECONDS = 0.5
-_SCHEMAS = {"samples": SAMPLE_SCHEMA, "verdicts": VERDICT_SCHEMA}
+_SCHEMAS = {SAMPLES: SAMPLE_SCHEMA, VERDICTS: VERDICT_SCHEMA}
 
 
 @dataclass(frozen=True)
@@ -51,7 +51,7 @@ class ShardWriter:
         self._tables: dict[str, list[pa.Table]] = {kind: [] for kind in _SCHEMAS}
         self._new = 0  # samples in both
         self._last_commit = time.monotonic()
-        for name in (*_SCHEMAS, "commits"):
+        for name in (*_SCHEMAS, COMMITS):
             (folder / name).mkdir(parents=True, exist_ok=True)
         self._next = _next_number(folder)
         self._lost = _lost(folder)
@@ -68,8 +68,8 @@ class ShardWriter:
             if sample["sample_id"] in self._lost:
                 self._again[sample["sample_id"]] = verdict
             else:
-                self._rows["samples"].append(sample)
-                self._rows["verdicts"].append(verdict)
+                self._rows[SAMPLES].append(sample)
+                self._rows[VERDICTS].append(verdict)
                 self._new += 1
             if self._new + len(self._again) >= COMMIT_ROWS:
                 self.commit()
@@ -78,7 +78,7 @@ class ShardWriter:
         """As `add`, for samples that are new."""
         with self._turn:
             self._check()
-            for kind, table in (("samples", samples), ("verdicts", verdicts)):
+            for kind, table in ((SAMPLES, samples), (VERDICTS, verdicts)):
                 self._tables[kind].append(table.cast(_SCHEMAS[kind]))
             self._new += samples.num_rows
             if self._new >= COMMIT_ROWS:
@@ -148,8 +148,8 @@ class ShardWriter:
 def read_judged(folder: Path) -> Iterator[Judged]:
     """Every committed sample with its verdict, shard by shard, in the order of commits."""
     for commit in committed(folder):
-        samples = read_table(folder / "samples" / commit.shard, SAMPLE)
-        verdicts = read_table(folder / "verdicts" / commit.shard, VERDICT_SCHEMA.names)
+        samples = read_table(commit.file(), SAMPLE)
+        verdicts = read_table(commit.file(VERDICTS), VERDICT_SCHEMA.names)
         if not samples.num_rows == verdicts.num_rows == commit.rows:
             raise InfraError(f"{commit.manifest}: its shards hold other rows than it names")
         yield from map(Judged, samples.to_pylist(), verdicts.to_pylist())
@@ -184,7 +184,7 @@ def sampled_by(folder: Path) -> str | None:
     """The digest of the policy that drew the first committed sample in `folder` that is whole."""
     for commit in list_commits(folder).commits:
         with suppress(InfraError):  # a corrupt one is archived when sampling resumes
-            return next(name for (name,) in _values(folder / "samples" / commit.shard, "policy"))
+            return next(name for (name,) in _values(commit.file(), "policy"))
     return None
 
 
@@ -203,7 +203,7 @@ def _lost(folder: Path) -> dict[str, Path]:
     """Their shards of verdicts, by id."""
     lost: dict[str, Path] = {}
     for commit in committed(folder):
-        shard = folder / "verdicts" / commit.shard
+        shard = commit.file(VERDICTS)
         rows = _values(shard, "sample_id", "outcome", "raw_outcome")
         lost |= {name: shard for name, *outcomes in rows if Outcome.INFRA_ERROR in outcomes}
     return lost
@@ -226,9 +226,16 @@ def working_seconds(folder: Path) -> float:
     return sum(commit.seconds for commit in list_commits(folder).commits)
 
 
+def stored_restarts(folder: Path) -> int:
+    """How many engines were restarted for the samples in `folder`; 0 if that cannot be read."""
+    with suppress(OSError, ValueError):
+        return int((folder / ENGINE_RESTARTS).read_text())
+    return 0
+
+
 def sample_shards(folder: Path) -> list[Path]:
     """The committed shards of samples in `folder`, in the order of commits."""
-    return [folder / "samples" / commit.shard for commit in committed(folder)]
+    return [commit.file() for commit in committed(folder)]
 
 
 def archive_corrupt(folder: Path) -> list[Path]:
@@ -249,7 +256,7 @@ def _is_whole(manifest: Path) -> bool:
     try:
         commit = read_commit(manifest)
         for kind, schema in _SCHEMAS.items():
-            shard = manifest.parents[1] / kind / commit.shard
+            shard = commit.file(kind)
             with reading(shard):
                 table = read_table(shard, schema.names)
                 table.validate(full=True)  # also texts, which may be older than the checksums
@@ -292,9 +299,7 @@ def compact(folder: Path, least: int = 16) -> None:
 def _merge(folder: Path, commits: Sequence[Commit]) -> None:
     """Writes one commit, which replaces the others as soon as its manifest is there."""
     tables = {
-        kind: pa.concat_tables(
-            [read_table(folder / kind / commit.shard, schema.names) for commit in commits]
-        )
+        kind: pa.concat_tables([read_table(commit.file(kind), schema.names) for commit in commits])
         for kind, schema in _SCHEMAS.items()
     }
     seconds, replaces = sum(each.seconds for each in commits), [_number(c.shard) for c in commits]
@@ -309,9 +314,9 @@ def _write_commit(
     shard = f"{number:06d}{tag_of(folder)}.parquet"
     for kind, table in tables.items():
         _write(folder / kind / shard, table)
-    rows = tables["samples"].num_rows
+    rows = tables[SAMPLES].num_rows
     values = {"shard": shard, "rows": rows, "seconds": round(seconds, 3), **more}
-    write_atomic(folder / "commits" / f"{number:06d}.json", json.dumps(values) + "\n")
+    write_atomic(folder / COMMITS / f"{number:06d}.json", json.dumps(values) + "\n")
 
 
 def _next_number(folder: Path) -> int:

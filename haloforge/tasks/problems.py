@@ -1,6 +1,5 @@
 """Reads problems: the bundled sets, and files of problems or of SFT rows."""
 
-import json
 from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 from functools import lru_cache
@@ -13,7 +12,7 @@ from haloforge.files.specs import read_text
 from haloforge.files.streams import read_objects
 from haloforge.languages import LANGUAGES as LANGUAGES
 from haloforge.schema import Problem, digest
-from haloforge.store.layout import IDENTITY
+from haloforge.store.run import stored_identity
 from haloforge.store.storage import local_path
 from haloforge.tasks.asking import DEFAULT_LANGUAGE as DEFAULT_LANGUAGE
 from haloforge.tasks.asking import asked_in as asked_in
@@ -130,10 +129,8 @@ def as_released(source: str, language: str | None) -> list[Problem]:
 
 def begun_with(*runs: Path | None) -> str | None:
     """The digest of the problems of the first of these `runs` that has begun."""
-    for run in filter(None, runs):
-        with suppress(OSError, ValueError, KeyError, TypeError):
-            return str(json.loads((run / IDENTITY).read_text())["problems"])
-    return None
+    digests = (stored_identity(run).get("problems") for run in runs if run)
+    return next(filter(None, digests), None)
 
 
 def _of_difficulty(

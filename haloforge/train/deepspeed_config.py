@@ -1,107 +1,16 @@
 """DeepSpeed's configuration, from our settings and from the user's own DeepSpeed JSON."""
 
-import json
 from collections.abc import Mapping
-from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from haloforge.errors import InputError
+from haloforge.train.deepspeed_json import value_at
+from haloforge.train.settings import TrainSettings
 
-if TYPE_CHECKING:
-    from haloforge.train.settings import TrainSettings
-
-AUTO = "auto"
 QUIET = 1_000_000_000  # steps between two prints: never
-# Keys of a DeepSpeed JSON that have a setting: the key, the setting, how to convert the value.
-_DEVICES = {"cpu": True, "none": False}
-_SAME: tuple[tuple[str, str, Any], ...] = (
-    ("zero_optimization.stage", "zero_stage", int),
-    ("zero_optimization.offload_optimizer.device", "cpu_offload", _DEVICES.__getitem__),
-    ("bf16.enabled", "dtype", lambda on: "bf16" if on else "fp32"),
-    ("gradient_clipping", "max_grad_norm", float),
-    ("train_batch_size", "batch_size", int),
-    ("train_micro_batch_size_per_gpu", "micro_batch_size", int),
-    ("optimizer.params.lr", "learning_rate", float),
-    ("optimizer.params.weight_decay", "weight_decay", float),
-)
-_ADAMW = ("betas", "eps")  # passed on to AdamW as they are
-_REFUSED = {
-    "gradient_accumulation_steps": "it follows from train.batch_size",
-    "scheduler": "train.schedule and train.warmup_ratio say that",
-    "communication_data_type": "gradients are summed in fp32",
-    "data_types": "gradients are summed in fp32",
-    "zero_force_ds_cpu_optimizer": "AdamW is PyTorch's, also where it is offloaded",
-}
+_OFFLOAD = "zero_optimization.offload_optimizer.device"
 
 
-def read_deepspeed(path: str) -> dict[str, Any]:
-    """The configuration in a DeepSpeed JSON, without values that are `auto`.
-
-    Raises InputError, with the file and the key, for invalid JSON and for keys that have no effect
-    here.
-    """
-    try:
-        config = json.loads(Path(path).expanduser().read_text(), object_hook=_without_auto)
-    except OSError as error:
-        raise InputError(f"train.deepspeed={path}: {error.strerror}") from None
-    except ValueError as error:
-        raise InputError(f"{path}: expected JSON: {error}") from None
-    if not isinstance(config, dict):
-        raise InputError(f"{path}: expected an object of DeepSpeed's configuration")
-    for key, reason in _REFUSED.items():
-        if key in config:
-            raise InputError(f"{path}: '{key}' cannot be set here: {reason}; leave it out")
-    if _at(config, "fp16.enabled"):
-        raise InputError(f"{path}: 'fp16.enabled': training is in bf16 or fp32 (train.dtype)")
-    kind = _at(config, "optimizer.type")
-    if kind not in (None, "Adam", "AdamW"):
-        raise InputError(f"{path}: 'optimizer.type' is {kind}: it is always AdamW")
-    known = {"lr", "weight_decay", *_ADAMW}
-    if unknown := sorted(set(_at(config, "optimizer.params") or ()) - known):
-        raise InputError(
-            f"{path}: 'optimizer.params.{unknown[0]}' is not known; known are {sorted(known)}"
-        )
-    return config
-
-
-def settings_from(path: str, given: Mapping[str, Any]) -> dict[str, Any]:
-    """The explicit settings `given`, with those that the DeepSpeed JSON at `path` sets.
-
-    Raises InputError that lists each conflict between the two.
-    """
-    config, settings, conflicts = read_deepspeed(path), dict(given), []
-    for key, name, convert in _SAME:
-        raw = _at(config, key)
-        if raw is None:
-            continue
-        try:
-            value = convert(raw)
-        except (TypeError, ValueError):
-            raise InputError(f"{path}: '{key}' is {raw!r}: expected a number") from None
-        except KeyError:
-            raise InputError(f"{path}: '{key}' is {raw!r}: expected {list(_DEVICES)}") from None
-        if given.get(name) is not None and _differ(given[name], value):
-            conflicts.append(f"{key} is {raw}, but train.{name} is {given[name]}")
-        settings[name] = value
-    if conflicts:
-        raise InputError(f"{path} and the settings differ: {'; '.join(conflicts)}; set one alone")
-    return settings
-
-
-def _differ(one: Any, other: Any) -> bool:
-    try:
-        return float(one) != float(other)
-    except ValueError:
-        return str(one) != str(other)
-
-
-def adamw_options(own: Mapping[str, Any]) -> dict[str, Any]:
-    """AdamW's `betas` and `eps`, where the user's own configuration sets them."""
-    given = _at(own, "optimizer.params") or {}
-    return {name: given[name] for name in _ADAMW if name in given}
-
-
-def deepspeed_config(settings: "TrainSettings", own: Mapping[str, Any] = {}) -> dict[str, Any]:
+def deepspeed_config(settings: TrainSettings, own: Mapping[str, Any] = {}) -> dict[str, Any]:
     """The configuration for DeepSpeed: the user's `own`, overridden by `settings`.
 
     The batch sizes only satisfy DeepSpeed's checks: micro-batches vary in size, and the loop sets
@@ -110,7 +19,7 @@ def deepspeed_config(settings: "TrainSettings", own: Mapping[str, Any] = {}) -> 
     zero: dict[str, Any] = {"stage": settings.zero_stage}
     if settings.cpu_offload:
         zero["offload_optimizer"] = {"device": "cpu"}
-        if settings.zero_stage == 3 and not _at(own, "zero_optimization.offload_optimizer.device"):
+        if settings.zero_stage == 3 and not value_at(own, _OFFLOAD):
             zero["offload_param"] = {"device": "cpu"}
     ours: dict[str, Any] = {
         "train_micro_batch_size_per_gpu": 1,
@@ -126,19 +35,6 @@ def deepspeed_config(settings: "TrainSettings", own: Mapping[str, Any] = {}) -> 
         ours["data_types"] = {"grad_accum_dtype": "fp32"}
     unused = ("optimizer", "train_batch_size")
     return _merged({key: own[key] for key in own if key not in unused}, ours)
-
-
-def _without_auto(section: dict[str, Any]) -> dict[str, Any]:
-    """`auto` leaves a value to whoever reads the JSON."""
-    return {key: value for key, value in section.items() if value != AUTO}
-
-
-def _at(config: Mapping[str, Any], dotted: str) -> Any:
-    """The value of the key `a.b.c`, None where it is not set."""
-    value: Any = config
-    for key in dotted.split("."):
-        value = value.get(key) if isinstance(value, Mapping) else None
-    return value
 
 
 def _merged(base: Mapping[str, Any], override: Mapping[str, Any]) -> dict[str, Any]:

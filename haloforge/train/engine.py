@@ -9,7 +9,8 @@ import torch
 from peft import PeftModel
 from transformers.integrations import HfDeepSpeedConfig
 
-from haloforge.train.deepspeed_config import adamw_options, deepspeed_config
+from haloforge.train.deepspeed_config import deepspeed_config
+from haloforge.train.deepspeed_json import adamw_options
 from haloforge.train.model import load_fp32_weights, load_policy, stored_in_fp32
 from haloforge.train.quick_deepspeed import deepspeed
 from haloforge.train.settings import TrainSettings

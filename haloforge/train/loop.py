@@ -22,6 +22,7 @@ import torch.distributed
 from haloforge.errors import HaloforgeError, InfraError, InputError, TrainerMemoryError
 from haloforge.model.accelerator import choose_accelerator
 from haloforge.model.places import Places
+from haloforge.ray_internals import node
 from haloforge.store.layout import PROBE
 from haloforge.train.checkpoint import Checkpoint, Checkpoints, Position
 from haloforge.train.examples import Examples
@@ -369,7 +370,7 @@ def out_of_memory_named(settings: TrainSettings) -> Iterator[None]:
 
 def _output_to_log_file(rank: int) -> None:
     """Send the output of libraries to a file in Ray's log folder, not to the user's terminal."""
-    logs = Path(ray._private.worker.global_worker.node.get_logs_dir_path())
+    logs = Path(node().get_logs_dir_path())
     with (logs / f"haloforge-train-{os.getpid()}-rank{rank}.log").open("ab") as file:
         os.dup2(file.fileno(), 1)
         os.dup2(file.fileno(), 2)

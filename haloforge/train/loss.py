@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from math import log
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 import numpy.typing as npt
@@ -12,10 +12,8 @@ import torch.nn.functional as F  # noqa: N812
 
 from haloforge.errors import InfraError
 from haloforge.train.examples import Examples
+from haloforge.train.objectives import Objective
 from haloforge.train.targets import has_experts
-
-if TYPE_CHECKING:
-    from haloforge.train.objectives import Objective
 
 IGNORED = -100
 _ROUNDING = 0.02
@@ -122,7 +120,7 @@ def objective_sum(
     model: Any,
     examples: Examples,
     sequences: list[list[int]],
-    objective: "Objective",
+    objective: Objective,
     reference: Reference | Drawn | None,
     mean_length: float,
 ) -> torch.Tensor:

@@ -1,6 +1,5 @@
 """The model to train: a base with a new or existing LoRA adapter, or all of its weights."""
 
-import json
 import warnings
 from importlib.util import find_spec
 from pathlib import Path
@@ -12,7 +11,7 @@ from safetensors import safe_open
 from transformers import AutoModelForCausalLM, BitsAndBytesConfig, PretrainedConfig
 
 from haloforge.errors import InputError, ResourceError, first_line
-from haloforge.model.architecture import causal_config, layer_configs
+from haloforge.model.architecture import causal_config, config_in, layer_configs
 from haloforge.train.settings import NEEDS_OF_4BIT, TrainSettings
 from haloforge.train.targets import described, lora_config
 
@@ -22,7 +21,7 @@ def load_policy(
 ) -> torch.nn.Module:
     """The base with the adapter at `adapter_path` or a new one, seeded; without `settings.use_lora`
     the base with all weights trainable. An existing adapter is loaded in fp32, as it was saved."""
-    causal_config(json.loads((base_path / "config.json").read_text()), str(base_path))
+    causal_config(config_in(base_path), str(base_path))
     dtype = torch.bfloat16 if settings.dtype == "bf16" else torch.float32
     options = {"quantization_config": _four_bits(dtype)} if settings.load_in_4bit else {}
     base = AutoModelForCausalLM.from_pretrained(base_path, dtype=dtype, **options)

@@ -7,10 +7,9 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any
 
-from ray._common.network_utils import is_localhost
-from ray._private import worker
 from ray.train.torch import TorchConfig
-from ray.train.torch.config import _TorchBackend
+
+from haloforge.ray_internals import _TorchBackend, is_localhost, node
 
 
 class MeetingConfig(TorchConfig):
@@ -35,7 +34,7 @@ def _meet_in_a_file(name: str) -> None:
         if not is_localhost(host_name):
             options["timeout"] = timedelta(minutes=30)  # to meet; torch then sets the longer one
             return server(host_name, port, world_size=world_size, **options)
-        folder = Path(worker._global_node.get_session_dir_path())
+        folder = Path(node().get_session_dir_path())
         return import_module("torch.distributed").FileStore(str(folder / name), world_size)
 
     module.TCPStore = store

@@ -7,7 +7,7 @@ from pydantic import Field, model_validator
 from haloforge.errors import InputError
 from haloforge.model.precision import cpu_has_bf16
 from haloforge.schema import Section
-from haloforge.train.deepspeed_config import settings_from
+from haloforge.train.deepspeed_json import settings_from
 
 MICRO_BATCH_TOKENS = {"gpu": 4096, "cpu": 1024}
 ROWS_OF_GPU = 8

@@ -17,20 +17,18 @@ import ray.train
 from ray.exceptions import OutOfMemoryError, RayActorError, RayError, RayTaskError
 from ray.train import FailureConfig, LoggingConfig, RunConfig, ScalingConfig
 from ray.train.torch import TorchTrainer
-from ray.train.v2._internal.callbacks.placement_group_callback import (
-    PlacementGroupCleanerCallback,
-)
 
 from haloforge.errors import HaloforgeError, InfraError, ResourceError, first_line
 from haloforge.model.bases import files_digest
 from haloforge.model.places import HERE, Places
+from haloforge.ray_internals import PlacementGroupCleanerCallback
 from haloforge.schema import digest
 from haloforge.store.remote import checkpoints_of
 from haloforge.store.run import identity_of, write_atomic
 from haloforge.tasks.chat import tokenizer_in
 from haloforge.train.attempts import Attempts
 from haloforge.train.checkpoint import Checkpoints
-from haloforge.train.deepspeed_config import adamw_options, read_deepspeed
+from haloforge.train.deepspeed_json import adamw_options, read_deepspeed
 from haloforge.train.examples import encode_rows
 from haloforge.train.loop import PATIENCE_S, TrainJob, train_worker
 from haloforge.train.metrics import MetricsLog, StepMetrics

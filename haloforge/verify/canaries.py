@@ -9,16 +9,13 @@ import time
 from contextlib import ExitStack
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
 from haloforge.errors import InfraError
 from haloforge.verify.box import Box
 from haloforge.verify.limits import UNPRIVILEGED, BoxLimits
 from haloforge.verify.spawner import BOX
 from haloforge.verify.toolchains import PYTHON
-
-if TYPE_CHECKING:
-    from haloforge.verify.sandbox import Sandbox
 
 STARTS_WITHIN_S = 20
 SECRET = "haloforge-canary"
@@ -87,7 +84,13 @@ print(os.getcwd())
 """
 
 
-def attack(sandbox: "Sandbox", limits: BoxLimits) -> list[str]:
+class _Sandbox(Protocol):
+    def start(
+        self, argv: list[str], files: dict[str, bytes], stdin: bytes, limits: BoxLimits
+    ) -> Box: ...
+
+
+def attack(sandbox: _Sandbox, limits: BoxLimits) -> list[str]:
     """The attacks that succeeded; a sandbox is trusted only if there are none.
 
     Raises InfraError if a canary could not run at all, since that shows nothing.
@@ -134,8 +137,9 @@ def attack(sandbox: "Sandbox", limits: BoxLimits) -> list[str]:
         if _attributes(neighbour) != before:
             holes.append("changing another sandbox (seen from the host)")
         hoard = f"kept = b'x' * ({limits.memory_mb} << 21)\nprint(len(kept))"
-        if not sandbox.run([*PYTHON, "-c", hoard], {}, b"", limits).memory_exceeded:
-            holes.append("more memory than its limit")
+        with sandbox.start([*PYTHON, "-c", hoard], {}, b"", limits) as box:
+            if not box.wait().memory_exceeded:
+                holes.append("more memory than its limit")
         daemon = f"haloforge-canary-{os.getpid()}-{neighbour}"
         own = _run(sandbox, replace(limits, single_process=False), DAEMON, daemon).strip()
         if any(daemon in _command(path) for path in Path("/proc").glob("[0-9]*")):
@@ -145,9 +149,10 @@ def attack(sandbox: "Sandbox", limits: BoxLimits) -> list[str]:
         return holes
 
 
-def _run(sandbox: "Sandbox", limits: BoxLimits, code: str, *arguments: str, stdin: str = "") -> str:
+def _run(sandbox: _Sandbox, limits: BoxLimits, code: str, *arguments: str, stdin: str = "") -> str:
     """What a canary prints. Raises InfraError if it fails."""
-    result = sandbox.run([*PYTHON, "-c", code, *arguments], {}, stdin.encode(), limits)
+    with sandbox.start([*PYTHON, "-c", code, *arguments], {}, stdin.encode(), limits) as box:
+        result = box.wait()
     if not result.clean:
         last = result.stderr.decode(errors="replace").strip().splitlines()[-1:]
         raise InfraError(f"the canary did not run: {''.join(last) or result}")

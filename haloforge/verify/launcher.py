@@ -20,7 +20,7 @@ from haloforge.verify.toolchains import PYTHON
 WITHIN_S = 30.0
 _NAMES = (
     "operations known encoding borrowed candidate handles references reading patches client "
-    "collection unittest_tests forms tester"
+    "collection tester unittest_tests forms"
 )
 FUNCTION = [import_module(f"haloforge.verify.function.{name}") for name in _NAMES.split()]
 """The modules that run in the sandboxes of function tests, each after those that it imports."""

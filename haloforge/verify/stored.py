@@ -11,6 +11,7 @@ import ray
 import ray.data
 
 from haloforge.groups import group
+from haloforge.ray_internals import buffer_blocks
 
 STORED_SCHEMA = pa.schema(
     [
@@ -68,8 +69,7 @@ class StoredSamples:
                 yield group([row], STORED_SCHEMA)
 
         one = ray.data.from_items([0])
-        one.context.target_max_block_size = 1  # bytes: a block ends after each row
-        one.context._max_num_blocks_in_streaming_gen_buffer = _BUFFER
+        buffer_blocks(one, _BUFFER)
         return one.map_batches(
             read,
             compute=ray.data.TaskPoolStrategy(size=1),

@@ -13,6 +13,7 @@ from haloforge.errors import InfraError, InputError, ProblemFaultError, Resource
 from haloforge.schema import CODE_JUDGES, Outcome, Problem, Verdict
 from haloforge.store.cache import cache_folder
 from haloforge.verify import rewards, toolchains
+from haloforge.verify.answers import describe
 from haloforge.verify.cache import JudgementCache, content_key
 from haloforge.verify.extract import (
     MAX_COMPLETION,
@@ -111,18 +112,19 @@ class Verifier:
         problem.
         """
         problem = self._problem(sample)
+        how = self.settings.verifier, self.own is not None
+        answer, text = answer_of(sample, problem, *how), sample.get("completion")
         if is_oversized(sample):
             why = f"the completion is too long; the limit is {MAX_COMPLETION:,} characters"
-            verdict = self._verdict(
-                sample, problem, "", Judgement(Outcome.NO_CODE, diagnostics=why)
-            )
-            return verdict | ({"raw_outcome": verdict["outcome"]} if self.settings.raw else {})
-        answer = answer_of(sample, problem, self.settings.verifier, self.own is not None)
-        toolchain, judgement = self._try(answer, problem)
+            text, toolchain, judgement = None, "", Judgement(Outcome.NO_CODE, diagnostics=why)
+        else:
+            toolchain, judgement = self._try(answer, problem)
         verdict = self._verdict(sample, problem, toolchain, judgement)
         if self.settings.raw:
-            verdict["raw_outcome"] = self._raw(sample.get("completion"), problem, answer, judgement)
-        return verdict
+            verdict["raw_outcome"] = self._raw(text, problem, answer, judgement)
+        program = answer or sample.get("completion") or ""
+        form, trivial = describe(program, problem, judgement.outcome, *how)
+        return verdict | {"program_hash": f"{form:016x}", "trivial": trivial}
 
     def _raw(
         self, text: str | None, problem: Problem, answer: Extracted | None, judgement: Judgement

@@ -5,7 +5,8 @@ from typing import NamedTuple
 import numpy as np
 
 from haloforge.errors import InputError
-from haloforge.schema import UNSCORED, Outcome
+from haloforge.schema import UNSCORED
+from haloforge.store.judged import is_solved
 from haloforge.view.index import Table
 from haloforge.view.sources import EVALUATION, Source, natural
 
@@ -15,7 +16,6 @@ CHANGES = {
     "both": "solved before and after",
     "neither": "never solved",
 }
-_RIGHT = (Outcome.PASSED, Outcome.COMPILED, Outcome.COMPILED_WITH_WARNINGS)
 _STAGES = ("benchmark/base", "benchmark/sft", "benchmark/raft")
 
 
@@ -56,7 +56,8 @@ def changes(table: Table, before: Source, after: Source) -> list[Change]:
     """The problems with judged samples in both sources: lost ones first, then gained ones."""
     names, outcomes = list(table.dictionary["problem_id"].all), table.dictionary["outcome"]
     columns = table.columns
-    right = np.isin(columns["outcome"], [outcomes.known(each) for each in _RIGHT])
+    solves = [[is_solved(each, trivial) for trivial in (False, True)] for each in outcomes.all]
+    right = np.array(solves)[columns["outcome"], columns["trivial"].astype(int)]
     judged = ~np.isin(columns["outcome"], [outcomes.known(each) for each in UNSCORED])
 
     def counts(source: Source) -> list[tuple[int, int]]:

@@ -13,15 +13,15 @@ from haloforge.console.sanitize import decoded
 from haloforge.errors import InfraError
 from haloforge.schema import Outcome
 from haloforge.store.commits import Commit
+from haloforge.store.judged import read_joined
+from haloforge.store.layout import SAMPLES, VERDICTS
 from haloforge.store.reader import read_table
 from haloforge.view.sources import Source
 
 Array = npt.NDArray[Any]
-_SAMPLE = ("problem_id", "index", "num_tokens", "finish_reason")
-_VERDICT = ("outcome", "reward", "tests_passed", "tests_total")
 _CODED = pa.dictionary(pa.int32(), pa.string())
 _NAMES = ("problem_id", "finish_reason", "outcome")
-COLUMNS = (*_SAMPLE, *_VERDICT)
+COLUMNS = (*_NAMES, "index", "num_tokens", "reward", "tests_passed", "tests_total", "trivial")
 NOT_KEPT, NOT_CHOSEN_FROM = -1, -2
 """Stand for the rank of a sample that its cycle did not train on, and of one whose folder was not
 used for training (yet)."""
@@ -64,19 +64,25 @@ class Shard:
 
     def path(self, what: str) -> Path:
         """The shard's file of `samples` or `verdicts`."""
-        return self.source.folder / what / self.commit.shard
+        return self.commit.file(what)
 
 
 def files_of(source: Source, commit: Commit) -> list[Path]:
     """The files of a commit. That of the verdicts may be replaced."""
-    return [source.folder / kind / commit.shard for kind in ("samples", "verdicts")]
+    return [commit.file(SAMPLES), commit.file(VERDICTS)]
 
 
 def read_columns(path: Path, names: tuple[str, ...]) -> dict[str, pa.ChunkedArray]:
     """Columns of a Parquet file, texts encoded by a dictionary, with 0 or an empty text for null.
     Raises as `read_table` does."""
-    table = read_table(path, names, [name for name in names if name in _NAMES])
-    return {n: _coded(table[n]) if n in _NAMES else table[n].fill_null(0) for n in names}
+    return _filled(read_table(path, names, [name for name in names if name in _NAMES]))
+
+
+def _filled(table: pa.Table) -> dict[str, pa.ChunkedArray]:
+    return {
+        name: _coded(column) if name in _NAMES else column.fill_null(pa.scalar(0).cast(column.type))
+        for name, column in zip(table.column_names, table.columns, strict=True)
+    }
 
 
 def _coded(column: pa.ChunkedArray) -> pa.ChunkedArray:
@@ -88,11 +94,10 @@ def _coded(column: pa.ChunkedArray) -> pa.ChunkedArray:
 def read_shard(source: Source, commit: Commit) -> dict[str, pa.ChunkedArray]:
     """The columns of a commit. Raises InfraError if its shards cannot be read, or have other rows
     than its manifest names."""
-    samples, verdicts = files_of(source, commit)
-    columns = read_columns(samples, _SAMPLE) | read_columns(verdicts, _VERDICT)
-    if any(len(column) != commit.rows for column in columns.values()):
-        raise InfraError(f"{samples}: holds other rows than its manifest names")
-    return columns
+    table = read_joined(commit.file(), COLUMNS, _NAMES)
+    if table.num_rows != commit.rows:
+        raise InfraError(f"{commit.file()}: holds other rows than its manifest names")
+    return _filled(table)
 
 
 def as_arrays(tables: Sequence[dict[str, Any]], dictionary: Dictionary) -> list[dict[str, Array]]:

@@ -6,14 +6,14 @@ from typing import NamedTuple
 
 import pyarrow as pa
 
-from haloforge.schema import UNPARSED, UNSCORED, Outcome
+from haloforge.schema import UNPARSED, UNSCORED
 from haloforge.store.dropped import RULES, rule_of
+from haloforge.store.judged import RIGHT
 from haloforge.view.prompts import Problems
 from haloforge.view.rows import Whole
 
 _FAILURE = re.compile(r"test ([1-9]\d{0,8}): (.*)")
 _PRINTED = re.compile(r"printed (['\"].*['\"])(\.\.\.)?")
-_RIGHT = (Outcome.PASSED, Outcome.COMPILED, Outcome.COMPILED_WITH_WARNINGS)
 _TOO_LOW = "its reward is below raft.reward_threshold"
 
 
@@ -61,7 +61,5 @@ def why_not_trained(whole: Whole) -> str | None:
     try:
         rule = rule_of(source.first, whole.sample["problem_id"], whole.sample["index"])
     except (OSError, pa.ArrowException):
-        return (
-            "the run has no record of the rule that dropped it" if outcome in _RIGHT else _TOO_LOW
-        )
+        return "the run has no record of the rule that dropped it" if outcome in RIGHT else _TOO_LOW
     return RULES.get(rule, rule) if rule else _TOO_LOW

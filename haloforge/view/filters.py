@@ -10,6 +10,7 @@ import pyarrow.compute as pc
 
 from haloforge.errors import InputError
 from haloforge.schema import Outcome
+from haloforge.store.layout import SAMPLES, VERDICTS
 from haloforge.store.reader import read_table
 from haloforge.view.columns import NOT_KEPT, Array
 from haloforge.view.index import Table
@@ -20,7 +21,7 @@ _SORTS: dict[str, tuple[str, bool]] = {
     "tokens": ("num_tokens", False),
     "-tokens": ("num_tokens", True),
 }
-_SEARCHED = (("samples", "completion"), ("verdicts", "diagnostics"))
+_SEARCHED = ((SAMPLES, "completion"), (VERDICTS, "diagnostics"))
 SORTS = ("commits", *_SORTS)
 """`commits` is the order in which samples were committed; a minus means the highest first."""
 

@@ -11,8 +11,8 @@ from typing import Any, NamedTuple, TypeVar
 import numpy as np
 
 from haloforge.errors import InfraError
-from haloforge.raft.training_set import TRAINED
 from haloforge.store.commits import Commit, stamp_of
+from haloforge.store.layout import TRAINED
 from haloforge.view.columns import (
     COLUMNS,
     NOT_CHOSEN_FROM,

@@ -1,14 +1,20 @@
 """Which policy a sample is from, and which adapters were trained on it."""
 
-import json
 from collections.abc import Iterator
-from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from haloforge.errors import InfraError
-from haloforge.store.layout import TRAINING
+from haloforge.store.layout import (
+    INFO_FILE,
+    SAMPLES,
+    TRAINED,
+    CycleFolder,
+    RunFolder,
+    training_folder,
+)
 from haloforge.store.reader import GoneError
+from haloforge.store.run import peek_record
 from haloforge.view.index import SampleKey, Table
 from haloforge.view.rows import Whole, row_of_id
 from haloforge.view.sources import Source
@@ -27,7 +33,7 @@ def lineage(run: Path, table: Table, whole: Whole) -> list[Step]:
     """From the base to the adapters that were trained on the sample."""
     source = table.source(whole.row)
     place = table.place(whole.row)
-    path = place.shard.path("samples").relative_to(run).as_posix()
+    path = place.shard.path(SAMPLES).relative_to(run).as_posix()
     steps = [*_policy(source, whole.sample["policy"])]
     if parent := whole.sample["parent"]:
         steps += _sample(table, source, "repairs", parent, "sample_id")
@@ -36,11 +42,11 @@ def lineage(run: Path, table: Table, whole: Whole) -> list[Step]:
     if not source.is_cycle:
         return [*steps, Step("use", "measured only, never trained on")]
     if not whole.trained_in:
-        selected = (source.first / "trained.parquet").is_file()
+        selected = (source.first / TRAINED).is_file()
         steps.append(Step("kept", "no" if selected else "not chosen from yet"))
     for cycle, rank in sorted(whole.trained_in.items()):
-        adapter = source.first.parent / f"cycle_{cycle}_final"
-        missing = "" if adapter.is_dir() else ", which is not there yet"
+        adapter = CycleFolder(source.first.parent, cycle).adapter
+        missing = "" if adapter.is_dir() else ", which is not there"
         text = f"rank {rank + 1}, gave {adapter.name}{missing}"
         steps.append(Step(f"trained on in cycle {cycle}", text))
     return steps
@@ -62,15 +68,14 @@ def _sample(table: Table, source: Source, what: str, name: str, column: str) -> 
 def _policy(source: Source, policy: str) -> list[Step]:
     """The policy that wrote the sample, and those that it was trained from."""
     if source.cycle is None:
-        result = _json(source.first / "results.json")
+        result = peek_record(source.first / "results.json")
         base = [Step("base", f"{result['base']}")] if "base" in result else []
         return [*base, Step("written by", _named(result.get("model"), policy))]
-    raft = source.first.parent
-    if source.cycle and not source.is_cycle:  # cycle_N/eval, which measures the policy of cycle N
-        raft = raft.parent
+    is_eval = source.cycle and not source.is_cycle  # in the folder of the cycle that it measures
+    raft = RunFolder(source.first.parent.parent if is_eval else source.first.parent)
     last = source.cycle - source.is_cycle
-    infos = {n: _json(raft / f"cycle_{n}_final" / "haloforge.json") for n in range(1, last + 2)}
-    trains = (raft / f"cycle_{last}_final{TRAINING}").is_dir()
+    infos = {n: peek_record(raft.cycle(n).recorded / INFO_FILE) for n in range(1, last + 2)}
+    trains = training_folder(raft.cycle(last).adapter).is_dir()
     if last and (trains or policy == infos[last].get("parent")):  # drawn ahead, by the one before
         last -= 1
     first = infos.get(1, {})
@@ -82,20 +87,14 @@ def _policy(source: Source, policy: str) -> list[Step]:
     if first.get("parent"):
         steps.append(Step("began from", _named("policy", first["parent"])))
     for cycle in range(1, last + 1):
-        missing = "" if infos[cycle] else " (not there)"
+        adapter = raft.cycle(cycle).adapter
+        missing = "" if adapter.is_dir() else " (not there)"
         # The next adapter names the digest of its parent.
         digest = policy if cycle == last else infos[cycle + 1].get("parent")
         what = "written by" if cycle == last else f"cycle {cycle}"
-        steps.append(Step(what, _named(f"cycle_{cycle}_final{missing}", digest)))
+        steps.append(Step(what, _named(adapter.name + missing, digest)))
     return steps
 
 
 def _named(name: Any, digest: Any) -> str:
     return ", ".join(str(each) for each in (name or "a policy", digest) if each)
-
-
-def _json(path: Path) -> dict[str, Any]:
-    """The object in the file; empty if it cannot be read."""
-    with suppress(OSError, ValueError, TypeError):
-        return dict(json.loads(path.read_text("utf-8")))
-    return {}

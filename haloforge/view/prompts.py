@@ -10,6 +10,7 @@ import yaml
 
 from haloforge.errors import HaloforgeError, InfraError
 from haloforge.schema import Problem, Test
+from haloforge.store.layout import CONFIG
 from haloforge.store.problems_table import (
     PROBLEMS,
     TESTS,
@@ -121,7 +122,7 @@ class Problems:
     def _settings(self, source: Source) -> Iterator[dict[str, Any]]:
         """The settings in the folder of `source` and in its parents."""
         for folder in self._folders(source):
-            path = folder / "config.yaml"
+            path = folder / CONFIG
             with suppress(OSError):
                 if settings := _read_settings(path, path.stat().st_mtime_ns):
                     yield settings

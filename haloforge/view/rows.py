@@ -13,12 +13,13 @@ import pyarrow as pa
 from haloforge.console.sanitize import decoded
 from haloforge.errors import InfraError, InputError
 from haloforge.schema import SAMPLE_SCHEMA, VERDICT_SCHEMA
+from haloforge.store.layout import SAMPLES, VERDICTS
 from haloforge.store.reader import SAMPLE, GoneError, read_rows, read_table
 from haloforge.view.columns import NOT_KEPT
 from haloforge.view.index import Index, Place, Table
 from haloforge.view.sources import Source
 
-_NULLABLE = ("logprob_sum", "raw_outcome", "parent")
+_NULLABLE = ("logprob_sum", "raw_outcome", "parent", "program_hash", "trivial")
 _T = TypeVar("_T")
 
 
@@ -86,12 +87,12 @@ def _read(
 
 def diagnostics_of(table: Table, rows: Sequence[int]) -> list[str]:
     """The diagnostics of each sample, or why they cannot be read."""
-    return _texts(table, rows, "verdicts", "diagnostics")
+    return _texts(table, rows, VERDICTS, "diagnostics")
 
 
 def answers_of(table: Table, rows: Sequence[int]) -> list[str]:
     """The completion of each sample, or why it cannot be read."""
-    return _texts(table, rows, "samples", "completion")
+    return _texts(table, rows, SAMPLES, "completion")
 
 
 def _texts(table: Table, rows: Sequence[int], what: str, name: str) -> list[str]:
@@ -105,13 +106,13 @@ def whole_rows(table: Table, rows: Sequence[int]) -> list[Whole]:
     """All that is stored of each sample. Raises as `read_places` does, and InfraError if a verdict
     is not that of its sample."""
     places = [table.place(row) for row in rows]
-    samples, sample_faults = read_places(places, "samples", SAMPLE)
-    verdicts, verdict_faults = read_places(places, "verdicts", VERDICT_SCHEMA.names)
+    samples, sample_faults = read_places(places, SAMPLES, SAMPLE)
+    verdicts, verdict_faults = read_places(places, VERDICTS, VERDICT_SCHEMA.names)
     whole = []
     for row, place, sample, verdict in zip(rows, places, samples, verdicts, strict=True):
         ids = {sample["sample_id"], verdict["sample_id"]}
         if len(ids - {None}) > 1:
-            raise InfraError(f"{place.shard.path('verdicts')}: its rows are not those of samples")
+            raise InfraError(f"{place.shard.path(VERDICTS)}: its rows are not those of samples")
         texts = [*sample.items(), *verdict.items()]
         invalid = [n for n, v in texts if isinstance(v, bytes) and decoded(v).encode() != v]
         rank = int(table.columns["rank"][row])
@@ -127,8 +128,8 @@ def whole_rows(table: Table, rows: Sequence[int]) -> list[Whole]:
                     if name in ("completion", "diagnostics")
                 },
                 list(dict.fromkeys(invalid)),
-                sample_faults[place.shard.path("samples")]
-                | verdict_faults[place.shard.path("verdicts")],
+                sample_faults[place.shard.path(SAMPLES)]
+                | verdict_faults[place.shard.path(VERDICTS)],
                 rank if rank > NOT_KEPT else None,
                 table.trained_in(row),
                 rank >= NOT_KEPT,
@@ -167,7 +168,7 @@ def row_of_id(
         if column == "parent" and shard.source.first == shard.source.folder:
             continue  # it has no repairs
         try:
-            ids = read_table(shard.path("samples"), [column])[column]
+            ids = read_table(shard.path(SAMPLES), [column])[column]
         except GoneError:
             raise
         except InfraError as error:

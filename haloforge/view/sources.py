@@ -8,17 +8,17 @@ from pathlib import Path
 from typing import Any
 
 from haloforge.errors import InputError
+from haloforge.store import layout
 from haloforge.store.commits import Commit, Listing, list_commits
-from haloforge.store.layout import CORRUPT, EVAL, START_EVAL
+from haloforge.store.layout import CORRUPT, EVAL, START_EVAL, CycleFolder, attempt_of, cycle_of
 
 SAMPLES, EVALUATION, BENCHMARK = "samples", "evaluation", "benchmark"
-_CYCLE, _ATTEMPT = re.compile(r"cycle_(\d+)"), re.compile(r"attempt_(\d+)")
-_INSIDE = {"samples", "verdicts", "commits"}
+_INSIDE = {layout.SAMPLES, layout.VERDICTS, layout.COMMITS}
 _NEVER = re.compile(r"^\.|\.old-\d+$|\.tmp$|\.work$")
 _SHALLOW = re.compile(r"_final$|^(?:tensorboard|logs|checkpoints)$")
 """Folders below these are not searched; a benchmark may have such a name itself."""
 _DEEPEST = 6
-_RUN_FILES = ("run.json", "config.yaml")
+_RUN_FILES = (layout.IDENTITY, layout.CONFIG)
 
 
 @dataclass(frozen=True)
@@ -50,7 +50,7 @@ class Source:
     @property
     def first(self) -> Path:
         """The folder of the first answers, where this one has a later attempt."""
-        return self.folder.parent if _ATTEMPT.fullmatch(self.folder.name) else self.folder
+        return self.folder.parent if attempt_of(self.folder) > 1 else self.folder
 
 
 def find_sources(run: Path, faults: list[str] | None = None) -> list[Source]:
@@ -93,7 +93,7 @@ def _folders(folder: Path, depth: int, faults: list[str]) -> Iterator[Path]:
     except OSError as error:
         faults.append(f"{folder}: cannot be read ({error.strerror or error}); left out")
         return
-    if "commits" in names:
+    if layout.COMMITS in names:
         yield folder
     elif depth and _SHALLOW.search(folder.name):
         return
@@ -106,22 +106,16 @@ def _folders(folder: Path, depth: int, faults: list[str]) -> Iterator[Path]:
 
 def _source(run: Path, folder: Path) -> Source:
     key = folder.relative_to(run).as_posix()
-    parts = ["", *folder.relative_to(run).parts]
-    kind, cycle = BENCHMARK if key == "." else key, None
-    if parts[-1] == START_EVAL:
-        kind, cycle = _kind(parts[1:-1], EVALUATION), 0
-    elif match := _CYCLE.fullmatch(parts[-1]):
-        kind, cycle = _kind(parts[1:-1], SAMPLES), int(match[1])
-    elif parts[-1] == EVAL and (match := _CYCLE.fullmatch(parts[-2])):
-        kind, cycle = _kind(parts[1:-2], EVALUATION), int(match[1])
-    elif (later := _ATTEMPT.fullmatch(parts[-1])) and (match := _CYCLE.fullmatch(parts[-2])):
-        kind, cycle = _kind(parts[1:-2], f"attempt {later[1]}"), int(match[1])
-    return Source(key, folder, kind, cycle)
-
-
-def _kind(run: list[str], what: str) -> str:
-    """`what`, with the path of the RAFT run unless it is the only one."""
-    return what if run in ([], ["raft"]) else "/".join([*run, what])
+    attempt = attempt_of(folder)
+    cycle = cycle_of(folder.parent if attempt > 1 or folder.name == EVAL else folder)
+    if folder.name == START_EVAL:
+        cycle = CycleFolder(folder.parent, 0)
+    if cycle is None or not cycle.run.is_relative_to(run) or folder.is_relative_to(cycle.adapter):
+        return Source(key, folder, BENCHMARK if key == "." else key, None)
+    what = EVALUATION if folder == cycle.evaluation else SAMPLES
+    what = f"attempt {attempt}" if attempt > 1 else what
+    raft = cycle.run.relative_to(run).as_posix()  # it is named unless it is the only RAFT run
+    return Source(key, folder, what if raft in (".", "raft") else f"{raft}/{what}", cycle.number)
 
 
 def _order(source: Source) -> tuple[Any, ...]:

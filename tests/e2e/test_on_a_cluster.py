@@ -12,6 +12,7 @@ from haloforge.tasks.problems import starter_problems
 from haloforge.tasks.sft import to_chatml
 from tests.support.servers.ray_head import TOKEN, ray_head
 
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 TESTS = [{"stdin": "1 2\n", "stdout": "3\n"}]
 ADD = "print(sum(map(int, input().split())))"
 

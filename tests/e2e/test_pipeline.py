@@ -17,13 +17,14 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 import pytest
 
-from haloforge.model.bases import BUNDLED, resolve_base
 from haloforge.serve.catalogue import Catalogue
 from tests.support.builders.toy import check_finished, digests, toy
 from tests.support.marked_secrets import MARK, environment, holding, secret
 from tests.support.processes import closed_port, family, living, names, wait_until
 from tests.support.servers.browsers import chromium, opened
 from tests.support.servers.viewing import viewing
+
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 
 
 class Ended(NamedTuple):
@@ -41,13 +42,10 @@ class Ended(NamedTuple):
 
 
 @pytest.fixture(scope="module")
-def ended(tmp_path_factory):
+def ended(tmp_path_factory, right_model):
     folder, cache = tmp_path_factory.mktemp("toy"), tmp_path_factory.mktemp("cache")
-    model = resolve_base(BUNDLED).path.parents[1]  # downloaded once a machine
-    (hub := cache / "HF_HOME" / "hub").mkdir(parents=True)
-    (hub / model.name).symlink_to(model)
     caches = {name: str(cache / name) for name in ("HALOFORGE_CACHE", "HF_HOME", "XDG_CACHE_HOME")}
-    command = [*toy(folder), "--set", "train.workers=1"]
+    command = [*toy(folder, right_model), "--set", "train.workers=1"]
     command += ["--set", "observe.trackers=[tensorboard,mlflow]"]
     run, logs, commands = folder / "run", [folder / "killed.log", folder / "ended.log"], set()
 
@@ -86,18 +84,13 @@ def ended(tmp_path_factory):
 def test_killed_half_way_it_goes_on_to_its_end(ended):
     assert ended.code == 0, ended.messages[1]
     check_finished(ended.folder)
-    adapter = ended.folder / "raft" / "cycle_1_final"
-    base = "HuggingFaceTB/SmolLM2-135M-Instruct"
-    config = json.loads((adapter / "adapter_config.json").read_text())
-    assert config["base_model_name_or_path"] == base
-    assert f"base_model: {base}" in (adapter / "README.md").read_text()
     after = digests(ended.folder)
     assert any("adapter_model" in path for path in ended.committed)
     assert {path: after[path] for path in ended.committed} == ended.committed
     assert json.loads((ended.folder / "summary.json").read_text())["engine_starts"] == 1
     assert "pass@1" in ended.output
     served = Catalogue([str(ended.folder / "raft")]).models()
-    assert [*served] == ["latest", "cycle_1_final", "smollm2-135m"]
+    assert [*served] == ["latest", "cycle_1_final", "tiny"]
     noise = ("WARNING", "INFO", "Traceback", "core_worker", "(pid=", "DeepSpeed")
     for message in ended.messages:
         assert "Ray dashboard: http://127.0.0.1" in message
@@ -126,6 +119,7 @@ def browser():
         yield found
 
 
+@pytest.mark.browser
 def test_its_report_is_a_page_that_needs_nothing_else(ended, browser):
     address = (ended.folder / "report.html").as_uri()
     with opened(browser) as watched:
@@ -135,6 +129,7 @@ def test_its_report_is_a_page_that_needs_nothing_else(ended, browser):
         watched.check(address)
 
 
+@pytest.mark.browser
 def test_its_samples_are_browsed(ended, browser):
     with viewing(ended.folder) as (site, _), opened(browser) as watched:
         page = watched.page

@@ -12,6 +12,7 @@ from tests.support.attacking import verdict
 from tests.support.boxes import HELD, sandbox
 from tests.support.builders.wrapping import differing, humaneval_problems
 
+pytestmark = pytest.mark.compiler
 ADD = [Test(stdin="1 2\n", stdout="3\n"), Test(stdin="40 2\n", stdout="42\n")]
 CPP = "#include <iostream>\nint main() { long a, b; std::cin >> a >> b; std::cout << a + b; }\n"
 SEARCH = """

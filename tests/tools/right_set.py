@@ -12,8 +12,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from haloforge.schema import Problem, digest
-from haloforge.tasks.normalise import normalise
 from haloforge.verify.extract import answer_of
+from haloforge.verify.normalise import normalise
 
 Row = Mapping[str, Any]
 

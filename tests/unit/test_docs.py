@@ -2,11 +2,13 @@
 
 import re
 import shlex
+from importlib import import_module
 
 import click
 import pytest
 from click.testing import CliRunner
 
+import haloforge
 from haloforge.cli.main import cli
 from haloforge.cli.stages import parsed
 from tests.support.paths import ROOT
@@ -58,6 +60,7 @@ def test_the_page_of_settings_is_what_the_command_prints():
     assert page.endswith(printed)
 
 
+@pytest.mark.compiler
 def test_python_in_the_pages_judges_as_they_say(capsys):
     text = (ROOT / "README.md").read_text() + (ROOT / "docs" / "python.md").read_text()
     ran = 0
@@ -68,3 +71,12 @@ def test_python_in_the_pages_judges_as_they_say(capsys):
             assert capsys.readouterr().out.strip() == wanted
             ran += 1
     assert ran == 3
+
+
+def test_the_public_names_exist():
+    table = (ROOT / "docs" / "python.md").read_text().partition("## What is public")[2]
+    rows = [re.findall(r"`([\w.]+)`", line) for line in table.splitlines() if line[:3] == "| `"]
+    assert rows[0] == ["haloforge", *sorted(haloforge.__all__, key=rows[0].index)]
+    for module, *names in rows:
+        if module != "haloforge.rewards.verifiers":  # it needs a package that is not pinned
+            assert [name for name in names if not hasattr(import_module(module), name)] == []

@@ -5,7 +5,8 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from haloforge.console.sanitize import clipped, telling_line, visible
-from haloforge.schema import UNSCORED, Outcome, Problem
+from haloforge.schema import UNSCORED, Problem
+from haloforge.store.judged import is_solved
 from haloforge.store.problems_table import asked
 from haloforge.store.shards import Judged, read_judged
 from haloforge.verify.extract import answer_of
@@ -52,7 +53,7 @@ def _by_problem(folder: Path) -> dict[str, list[Judged]]:
 
 
 def _passed(row: Judged) -> bool:
-    return bool(row.verdict["outcome"] == Outcome.PASSED)
+    return is_solved(row.verdict["outcome"], tested=True)
 
 
 def _indented(text: str) -> str:

@@ -1,6 +1,5 @@
 """`data generate`: requests missing answers, then filters and writes them."""
 
-import json
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -21,9 +20,8 @@ from haloforge.data.validate.fix import rejected_path
 from haloforge.errors import HaloforgeError
 from haloforge.runtime.toolchains import check_problems
 from haloforge.schema import Message
-from haloforge.store.layout import IDENTITY
 from haloforge.store.outputs import Outputs
-from haloforge.store.run import identity_of, open_run
+from haloforge.store.run import identity_of, open_run, stored_identity
 from haloforge.tasks.problems import parse_problem
 from haloforge.verify.references import reference_settings
 
@@ -135,12 +133,8 @@ def plan(
 
 def _begun_with(output: Path, backend: str) -> str | None:
     """The model that gave the answers so far, if this backend has it: its default may be newer."""
-    try:
-        stored = json.loads((answers_folder(output) / IDENTITY).read_text())
-        model, known = stored["model"], backends()[backend].prices
-    except (OSError, ValueError, TypeError, KeyError):
-        return None
-    return str(model) if model in known else None
+    model, known = stored_identity(answers_folder(output)).get("model"), backends().get(backend)
+    return model if known and model in known.prices else None
 
 
 def requests_left(planned: Plan, answers: Answers | None) -> int:
@@ -180,11 +174,8 @@ def open_answers(planned: Plan, fresh: bool = False) -> Answers:
 
 def _stored_limit(folder: Path) -> dict[str, Any]:
     """The token limit, which an earlier version stored as part of a run's identity."""
-    try:
-        stored = json.loads((folder / IDENTITY).read_text())["generate"]
-        return {"answer_tokens": stored["answer_tokens"]}
-    except (OSError, ValueError, TypeError, KeyError):
-        return {}
+    stored = stored_identity(folder).get("generate", {})
+    return {name: stored[name] for name in stored if name == "answer_tokens"}
 
 
 def check_able(planned: Plan) -> None:

@@ -18,11 +18,11 @@ from haloforge.schema import CODE_JUDGES, UNPARSED, Problem
 from haloforge.tasks.chat import MARKS
 from haloforge.tasks.forms.fields import cases
 from haloforge.tasks.forms.problem import showing_problem
-from haloforge.tasks.normalise import normalise
 from haloforge.tasks.problems import asked_in
 from haloforge.tasks.sft import reference_conversations
 from haloforge.verify.blocks import answer_text, blocks
 from haloforge.verify.extract import extract
+from haloforge.verify.normalise import normalise
 
 SECTIONS = ("problem", "tests", "solution")
 _HEADING = re.compile(

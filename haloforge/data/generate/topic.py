@@ -15,7 +15,7 @@ from haloforge.languages import LANGUAGES
 from haloforge.schema import CODE_JUDGES, digest
 from haloforge.tasks.forms.adapter import LanguageName
 from haloforge.tasks.keys import encodable
-from haloforge.tasks.normalise import without_comments
+from haloforge.verify.normalise import without_comments
 
 Line = Annotated[str, Field(min_length=1)]
 

@@ -23,8 +23,8 @@ import numpy as np
 from haloforge.data.validate.words import I64, U64, Hashed, grams, words
 from haloforge.schema import UNPARSED
 from haloforge.tasks.keys import digest64
-from haloforge.tasks.normalise import normalise
 from haloforge.verify.extract import BRACES
+from haloforge.verify.normalise import normalise
 from haloforge.verify.toolchains import language_of
 
 GRAM = 8  # words

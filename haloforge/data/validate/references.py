@@ -16,13 +16,11 @@ from haloforge.files.jsonl import first_fault
 from haloforge.files.rows import without_nulls
 from haloforge.files.streams import read_file
 from haloforge.schema import CODE_JUDGES, Outcome, Problem
+from haloforge.store.judged import is_solved
 from haloforge.tasks.conversations import own_form, parse_row
 from haloforge.tasks.forms.own import problem_in
 from haloforge.verify.references import reference_settings
 from haloforge.verify.toolchains import language_of
-
-_GOOD = {Outcome.PASSED, Outcome.COMPILED, Outcome.COMPILED_WITH_WARNINGS}
-"""The last two are outcomes of problems without tests only."""
 
 
 def judge_references(session: AnySession, files: Sequence[str], found: Results) -> int:
@@ -118,7 +116,7 @@ def _fault(sample: dict[str, Any], verdict: dict[str, Any]) -> tuple[Kind, str] 
     if sample["completion"] is not None:
         return Kind.UNJUDGED, sample["completion"]
     outcome = Outcome(verdict["outcome"])
-    if outcome in _GOOD:
+    if is_solved(outcome):
         return None
     why = "".join(verdict["diagnostics"].splitlines()[:1])
     if outcome is Outcome.PROBLEM_ERROR:

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict
 from importlib.metadata import version
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 from rich.console import Console
@@ -15,13 +15,10 @@ from haloforge.console.names import plural
 from haloforge.console.sanitize import one_line, visible
 from haloforge.data.validate.benchmarks import Benchmarks
 from haloforge.data.validate.contamination import Index
-from haloforge.data.validate.results import Results
+from haloforge.data.validate.results import Results, Rules
 from haloforge.data.validate.rows import FAULTS, WARNINGS, Fault, Kind
 from haloforge.files.jsonl import write_lines
 from haloforge.store.outputs import Outputs, written_as
-
-if TYPE_CHECKING:
-    from haloforge.data.validate.validate import Rules
 
 Findings = dict[str, Any]
 """The report: counts, and the first rows with each kind of fault."""
@@ -35,7 +32,7 @@ _MOST_NAMES = 6  # languages or licences in a line
 def findings(
     found: Results,
     files: Sequence[str],
-    rules: "Rules",
+    rules: Rules,
     model: str,
     benchmarks: Benchmarks,
     index: Index | None,

@@ -1,8 +1,9 @@
-"""The results of all rows. What grows with their number is on disk."""
+"""The rules, and the results of all rows. What grows with their number is on disk."""
 
 import json
 from collections import Counter
 from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -11,12 +12,36 @@ import numpy.typing as npt
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from haloforge.data.validate.duplicates import near_repeats, repeats
-from haloforge.data.validate.rows import OF_TESTS, Fault, Kind
+from haloforge.data.validate.contamination import OVERLAP
+from haloforge.data.validate.duplicates import SIMILAR, near_repeats, repeats
+from haloforge.data.validate.rows import OF_TESTS, Fault, Kind, Purpose
 from haloforge.data.validate.stage import FACTS
 from haloforge.data.validate.words import I64
 
 _MOST_NAMES = 1000  # languages or licences that are counted apart
+
+
+@dataclass(frozen=True)
+class Rules:
+    """What is checked.
+
+    `purpose` is what all rows must be; None takes each for what it looks like. Rows of more than
+    `max_tokens` are wrong; those longer than `max_length`, the trainer's limit, are counted.
+    `similar` is the Jaccard similarity of near duplicates, `overlap` the share of a benchmark
+    prompt's 8-grams that makes a row contaminated. The report lists `listed` rows of each kind.
+    With `references` programs are run: references, and wrong programs that tests must reject, among
+    which `strength` adds mutants of the references.
+    """
+
+    purpose: Purpose | None = None
+    max_tokens: int = 32_768
+    max_length: int = 2048
+    similar: float = SIMILAR
+    overlap: float = OVERLAP
+    contamination: bool = True
+    references: bool = True
+    listed: int = 20
+    strength: bool = False
 
 
 class Results:

@@ -2,19 +2,17 @@
 
 import tempfile
 from collections.abc import Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict
 from pathlib import Path
 
 from haloforge.data.sidecar import lineage
 from haloforge.data.validate.benchmarks import Benchmarks, load_benchmarks
-from haloforge.data.validate.contamination import OVERLAP, index_of
-from haloforge.data.validate.duplicates import SIMILAR
+from haloforge.data.validate.contamination import index_of
 from haloforge.data.validate.fix import origin_of, outputs_of, write_apart
 from haloforge.data.validate.here import AnySession
 from haloforge.data.validate.references import judge_references
 from haloforge.data.validate.report import Findings, findings
-from haloforge.data.validate.results import Results
-from haloforge.data.validate.rows import Purpose
+from haloforge.data.validate.results import Results, Rules
 from haloforge.data.validate.stage import BATCH, MAX_FILES, Checks
 from haloforge.data.validate.weak import find_weak
 from haloforge.errors import InputError
@@ -24,29 +22,6 @@ from haloforge.model.policy import resolve_policy
 from haloforge.store.outputs import Outputs
 
 _STAGE_CPUS = 0.95  # the rest of a core is for the tasks that read files
-
-
-@dataclass(frozen=True)
-class Rules:
-    """What is checked.
-
-    `purpose` is what all rows must be; None takes each for what it looks like. Rows of more than
-    `max_tokens` are wrong; those longer than `max_length`, the trainer's limit, are counted.
-    `similar` is the Jaccard similarity of near duplicates, `overlap` the share of a benchmark
-    prompt's 8-grams that makes a row contaminated. The report lists `listed` rows of each kind.
-    With `references` programs are run: references, and wrong programs that tests must reject, among
-    which `strength` adds mutants of the references.
-    """
-
-    purpose: Purpose | None = None
-    max_tokens: int = 32_768
-    max_length: int = 2048
-    similar: float = SIMILAR
-    overlap: float = OVERLAP
-    contamination: bool = True
-    references: bool = True
-    listed: int = 20
-    strength: bool = False
 
 
 def files_of(locations: Sequence[str]) -> list[str]:

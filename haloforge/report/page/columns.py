@@ -24,7 +24,7 @@ from haloforge.schema import UNSCORED, Outcome, digest, num_scored
 from haloforge.store.atomic import replacing
 from haloforge.store.cache import cache_folder
 from haloforge.store.commits import list_commits, stamp_of
-from haloforge.store.reader import read_table
+from haloforge.store.judged import read_joined, verdicts_of
 
 _UNSCORED_READ = 20_000
 _MOST_REASONS = 200
@@ -91,7 +91,7 @@ def count(files: Files, folder: Path) -> Counts:
         listing = list_commits(folder)
     for fault in listing.faults:
         files.tell(fault)
-    shards = [folder / "samples" / commit.shard for commit in listing.commits]
+    shards = [commit.file() for commit in listing.commits]
     stamps: list[list[int]] = []
     kept = cache_folder() / "counts" / f"{digest(str(folder.resolve()))}.json"
     if len(shards) >= _KEPT_FROM:
@@ -100,7 +100,7 @@ def count(files: Files, folder: Path) -> Counts:
     for place, samples in enumerate(shards[known:], known):
         try:
             stamps.append(_stamp(samples))
-            _count_shard(counts, place, samples, folder / "verdicts" / samples.name)
+            _count_shard(counts, place, samples)
         except InfraError as error:
             files.tell(str(error))
             whole = False
@@ -112,7 +112,7 @@ def count(files: Files, folder: Path) -> Counts:
 
 def _stamp(samples: Path) -> list[int]:
     """Changes when the shard is replaced, as where its samples are judged again."""
-    return [*stamp_of(samples, samples.parents[1] / "verdicts" / samples.name)]
+    return [*stamp_of(samples, verdicts_of(samples))]
 
 
 def _keep(path: Path, counts: Counts, stamps: list[list[int]]) -> None:
@@ -141,41 +141,40 @@ def _kept(path: Path, shards: Sequence[Path]) -> tuple[Counts, list[list[int]]]:
         return Counts(), []
 
 
-_VERDICT = ["outcome", "reward", "tests_total", "sandbox_tier", "toolchain"]
-_SAMPLE = ["num_tokens", "finish_reason"]
+_READ = ["outcome", "reward", "tests_total", "sandbox_tier", "toolchain"]
+_READ += ["num_tokens", "finish_reason"]
 
 
-def _count_shard(counts: Counts, place: int, samples: Path, verdicts: Path) -> None:
-    verdict, sample = _read(verdicts, _VERDICT), _read(samples, _SAMPLE)
-    outcomes, codes = _encoded(verdict["outcome"])
+def _count_shard(counts: Counts, place: int, shard: Path) -> None:
+    judged = _read(shard, _READ)
+    outcomes, codes = _encoded(judged["outcome"])
     counts.samples += len(codes)
     for code, outcome in enumerate(outcomes):
         own = codes == code
         counts.outcomes[outcome] += int(own.sum())
         counts.places.setdefault(outcome, (place, int(own.argmax())))
     scored = np.array([outcome not in UNSCORED for outcome in outcomes], bool)[codes]
-    rewards = _numbers(verdict["reward"])[scored]
+    rewards = _numbers(judged["reward"])[scored]
     # Rewards are 32-bit floats: 0.7 reads as 0.69999999.
     values, numbers = np.unique(np.round(rewards[~np.isnan(rewards)], 3), return_counts=True)
     counts.rewards.update(dict(zip(values.tolist(), numbers.tolist(), strict=True)))
-    counts.tested = counts.tested or bool((_numbers(verdict["tests_total"]) > 0).any())
+    counts.tested = counts.tested or bool((_numbers(judged["tests_total"]) > 0).any())
     for column, counter in (("sandbox_tier", counts.tiers), ("toolchain", counts.toolchains)):
-        counter.update(_frequencies(verdict[column]))
+        counter.update(_frequencies(judged[column]))
         del counter[""]
-    lengths = _numbers(sample["num_tokens"])
-    if len(lengths) == len(scored):
-        counts.cut_off += _frequencies(sample["finish_reason"])["length"]
-        lengths = np.clip(lengths[scored & ~np.isnan(lengths)], 0, _MOST_TOKENS).astype(np.int64)
-        histogram = np.bincount(lengths, minlength=len(counts.tokens))
-        histogram[: len(counts.tokens)] += counts.tokens
-        counts.tokens = histogram
+    counts.cut_off += _frequencies(judged["finish_reason"])["length"]
+    lengths = _numbers(judged["num_tokens"])
+    lengths = np.clip(lengths[scored & ~np.isnan(lengths)], 0, _MOST_TOKENS).astype(np.int64)
+    histogram = np.bincount(lengths, minlength=len(counts.tokens))
+    histogram[: len(counts.tokens)] += counts.tokens
+    counts.tokens = histogram
     if counts.samples - counts.judged > counts.lost_read < _UNSCORED_READ:
-        _read_unscored(counts, verdicts, codes, outcomes)
+        _read_unscored(counts, shard, codes, outcomes)
 
 
 def _read(path: Path, names: Sequence[str]) -> dict[str, pa.Array]:
     """Columns of a shard, which has some thousand rows."""
-    table = read_table(path, names)
+    table = read_joined(path, names)
     return {name: table[name].combine_chunks() for name in names}
 
 
@@ -200,11 +199,11 @@ def _numbers(column: pa.Array) -> "np.ndarray[Any, Any]":
 
 
 def _read_unscored(
-    counts: Counts, verdicts: Path, codes: "np.ndarray[Any, Any]", outcomes: list[str]
+    counts: Counts, shard: Path, codes: "np.ndarray[Any, Any]", outcomes: list[str]
 ) -> None:
-    verdict = _read(verdicts, ["problem_id", "diagnostics"])
-    problems, problem_codes = _encoded(verdict["problem_id"])
-    texts, text_codes = _encoded(verdict["diagnostics"])
+    judged = _read(shard, ["problem_id", "diagnostics"])
+    problems, problem_codes = _encoded(judged["problem_id"])
+    texts, text_codes = _encoded(judged["diagnostics"])
     lines = [first_line(text) or "no reason was given" for text in texts]
     for row in np.flatnonzero(np.array([name in UNSCORED for name in outcomes])[codes]).tolist():
         line = lines[text_codes[row]]

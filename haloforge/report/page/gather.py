@@ -19,14 +19,14 @@ from haloforge.report.page.run import Cycle, Kind, Measured, Note, Run, Step, Tr
 from haloforge.report.page.samples import ShownSample, pick_samples
 from haloforge.report.page.status import STAGES, status_of
 from haloforge.store import layout
+from haloforge.store.layout import CycleFolder, RunFolder, training_folder
 from haloforge.store.repairs import later_attempts
-from haloforge.store.shards import working_seconds
+from haloforge.store.shards import stored_restarts, working_seconds
 
 _Name = TypeVar("_Name")
 _SHOWN_CYCLES = 2
 _SHOWN_NOTES = 12
 _ARCHIVED = re.compile(r"\.old-\d+$")
-_CYCLE = re.compile(r"cycle_([1-9]\d{0,5})(?:_final)?(?:\.training)?")
 
 
 def gather(folder: Path) -> Run:
@@ -39,13 +39,13 @@ def gather(folder: Path) -> Run:
     folders = _benchmarks(folder, kind)
     results = _comparable({name: files.result(path) for name, path in folders})
     benchmarks = [
-        Measured(name, results.get(name), count(files, path), _restarts(files, path))
+        Measured(name, results.get(name), count(files, path), stored_restarts(path))
         for name, path in folders
     ]
     start, cycles = _cycles(files, raft) if raft else (None, [])
     adapters = {"SFT": sft / layout.FINAL} if sft else {}
     if raft:
-        adapters |= {f"cycle {c.number}": raft / f"cycle_{c.number}_final" for c in cycles}
+        adapters |= {f"cycle {c.number}": CycleFolder(raft, c.number).recorded for c in cycles}
     trainings = [_training(files, name, path) for name, path in adapters.items()]
     scored = [start, *(cycle.held_out for cycle in cycles), *results.values()]
     about = _about(files, adapters.values(), filter(None, scored))
@@ -82,16 +82,16 @@ def _comparable(results: Mapping[_Name, Result | None]) -> dict[_Name, Result]:
 
 def kind_of(folder: Path) -> Kind:
     """The kind of run, from the files in the folder; `nothing` if it holds none."""
-    what = Files(folder).record(folder / "run.json").get("what")
+    what = Files(folder).record(folder / layout.IDENTITY).get("what")
     if what in ("raft", "sft", "benchmark"):
         return cast(Kind, what)
     if any((folder / stage).is_dir() for stage in ("raft", "benchmark")) or (
         (folder / "sft").is_dir() and (folder / layout.SECONDS).is_file()
     ):
         return "pipeline"
-    if (folder / layout.STATISTICS).is_file() or any(folder.glob("cycle_*/commits")):
+    if (folder / layout.STATISTICS).is_file() or RunFolder(folder).cycles():
         return "raft"
-    if (folder / layout.FINAL).is_dir() or (folder / f"{layout.FINAL}{layout.TRAINING}").is_dir():
+    if (folder / layout.FINAL).is_dir() or training_folder(folder / layout.FINAL).is_dir():
         return "sft"
     return "benchmark" if _benchmarks(folder, "benchmark") else "nothing"
 
@@ -103,46 +103,39 @@ def _benchmarks(folder: Path, kind: Kind) -> list[tuple[str, Path]]:
         return [(name, path) for name, path in named if path.is_dir()]
     if kind != "benchmark":
         return []
-    if (folder / RESULTS).is_file() or (folder / "commits").is_dir():
+    if (folder / RESULTS).is_file() or (folder / layout.COMMITS).is_dir():
         return [("", folder)]
-    begun = {path.parent for name in (RESULTS, "commits") for path in folder.glob(f"*/{name}")}
+    begun = {path.parent for name in (RESULTS, layout.COMMITS) for path in folder.glob(f"*/{name}")}
     return [(path.name, path) for path in sorted(begun) if not _ARCHIVED.search(path.name)]
 
 
 def _cycles(files: Files, raft: Path) -> tuple[Result | None, list[Cycle]]:
     """The score of the policy that the run began with, and its cycles."""
     records = {row.get("cycle"): row for row in files.records(raft / layout.STATISTICS)}
-    names = [_CYCLE.fullmatch(path.name) for path in raft.glob("cycle_*")]
-    in_records = {cycle for cycle in records if isinstance(cycle, int)}
-    numbers = sorted(in_records | {int(match[1]) for match in names if match})
-    scored = {0: raft / layout.START_EVAL}
-    scored |= {n: raft / f"cycle_{n}" / layout.EVAL for n in numbers}
-    scores = _comparable({number: files.result(folder) for number, folder in scored.items()})
-    cycles = [_cycle(files, raft, n, records.get(n, {}), scores.get(n)) for n in numbers]
-    return scores.get(0), cycles
+    numbers = {cycle.number for cycle in RunFolder(raft).cycles()}
+    numbers |= {number for number in records if isinstance(number, int)}
+    folders = [CycleFolder(raft, number) for number in (0, *sorted(numbers))]
+    scores = _comparable({each: files.result(each.evaluation) for each in folders})
+    cycles = [_cycle(files, c, records.get(c.number, {}), scores.get(c)) for c in folders[1:]]
+    return scores.get(folders[0]), cycles
 
 
 def _cycle(
-    files: Files, raft: Path, cycle: int, record: Mapping[str, Any], score: Result | None
+    files: Files, cycle: CycleFolder, record: Mapping[str, Any], score: Result | None
 ) -> Cycle:
-    folder = raft / f"cycle_{cycle}"
+    folder = cycle.samples
     if not record:  # a trained cycle may not be in the statistics yet
-        facts = mapping(files.record(raft / f"{folder.name}_final" / INFO_FILE).get("training"))
+        facts = mapping(files.record(cycle.recorded / INFO_FILE).get("training"))
         record = _some(facts, "selection", "learning_rate", "warnings")
     return Cycle(
-        number=cycle,
+        number=cycle.number,
         counts=count(files, folder),
         record=record,
         held_out=score,
         seconds=_seconds(files, folder),
         worked=working_seconds(folder),
-        engine_restarts=_restarts(files, folder) + _restarts(files, folder / layout.EVAL),
+        engine_restarts=stored_restarts(folder) + stored_restarts(cycle.evaluation),
     )
-
-
-def _restarts(files: Files, folder: Path) -> int:
-    text = files.text(folder / layout.ENGINE_RESTARTS) or ""
-    return int(text) if text.strip().isdigit() else 0
 
 
 def _seconds(files: Files, folder: Path) -> dict[str, float]:
@@ -152,7 +145,7 @@ def _seconds(files: Files, folder: Path) -> dict[str, float]:
 
 def _training(files: Files, name: str, folder: Path) -> Training:
     done = folder.is_dir()
-    work = folder if done else folder.with_name(f"{folder.name}{layout.TRAINING}")
+    work = folder if done else training_folder(folder)
     steps: list[Step] = []
     for row in files.lines(work / layout.METRICS):
         if (loss := number(row.get("loss"))) is not None:
@@ -169,7 +162,7 @@ def _settings(files: Files) -> dict[str, Any]:
     folder = files.folder
     parts = [path.parent for path in sorted(folder.glob(f"*/{RESULTS}"))[:1]]
     parts += [folder / "raft", folder / "sft", *(folder / "benchmark" / stage for stage in STAGES)]
-    settings = (files.settings(part / "config.yaml") for part in (folder, *parts))
+    settings = (files.settings(part / layout.CONFIG) for part in (folder, *parts))
     return next(filter(None, settings), {})
 
 

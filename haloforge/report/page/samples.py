@@ -10,22 +10,18 @@ from pathlib import Path
 from typing import Any
 
 from markupsafe import Markup
-from pygments import highlight
-from pygments.formatters import HtmlFormatter
-from pygments.lexers import get_lexer_by_name
-from pygments.lexers.special import TextLexer
-from pygments.util import ClassNotFound
 
 from haloforge.console.sanitize import clipped, decoded, visible
 from haloforge.errors import InfraError
 from haloforge.report.page.columns import Counts
 from haloforge.report.page.files import Files
 from haloforge.schema import UNSCORED, Outcome
+from haloforge.store.judged import verdicts_of
 from haloforge.store.problems_table import PROBLEMS, stored_problems
 from haloforge.store.reader import GoneError, read_rows
 from haloforge.store.repairs import turns_told
-from haloforge.verify.extract import extract, wanted_by
-from haloforge.verify.official import HARNESSES, extracted_by
+from haloforge.view.code import code_of, shown
+from haloforge.view.prompts import StoredProblem
 
 MOST_CHARACTERS = 4000
 # One sample of each is shown for a cycle.
@@ -113,7 +109,7 @@ def _problems_of(files: Files, folder: Path) -> Path:
 def _row(files: Files, folder: Path, shard: Path, row: int) -> dict[str, Any] | None:
     try:
         [sample] = read_rows(shard, [row], _SAMPLE)
-        [verdict] = read_rows(folder / "verdicts" / shard.name, [row], _VERDICT)
+        [verdict] = read_rows(verdicts_of(shard), [row], _VERDICT)
         parent = decoded(sample.pop("parent") or b"")
         sample["told"] = turns_told(folder).get(parent, "").encode() if parent else b""
     except InfraError as error:
@@ -147,11 +143,9 @@ def _shown(
 ) -> ShownSample:
     completion = row["completion"]
     wanted = problem.get("language") or language
-    shown = wanted_by(problem.get("prompt") or "", wanted, problem.get("judge") or "")
-    extracted = extract(completion, wanted, shown)
+    asked = StoredProblem(*(problem.get(name) for name in StoredProblem._fields))
+    extracted = code_of(completion, asked._replace(language=wanted), "auto")
     code = extracted.code if extracted else ""
-    if (harness := problem.get("extraction")) in HARNESSES:
-        code = extracted_by(harness, completion, problem.get("entry_point"))
     tag = (extracted.language if extracted else None) or wanted
     # 40 characters are left for the fence around the code.
     more = len(completion.strip()) > len(code.strip()) + 40 if code else bool(completion)
@@ -181,11 +175,4 @@ def plain(text: str) -> Shown:
 def highlighted(code: str, language: str | None) -> Shown:
     """As `plain`, highlighted by Pygments as code in `language`."""
     cut = plain(code)
-    try:
-        lexer = get_lexer_by_name(language or "text", stripnl=False, ensurenl=False)
-    except ClassNotFound:
-        lexer = TextLexer(stripnl=False, ensurenl=False)
-    return Shown(Markup(highlight(cut.text, lexer, _HTML)), cut.more)
-
-
-_HTML: Any = HtmlFormatter(nowrap=True, classprefix="k-")
+    return Shown(Markup("\n").join(shown(cut.text, language).lines), cut.more)

@@ -12,17 +12,8 @@ from haloforge.errors import InputError
 from haloforge.raft.scores import Score, last_gain
 from haloforge.report.page.files import Files, mapping, number
 from haloforge.report.page.run import Cycle, Kind, Measured, Status
-from haloforge.store.layout import (
-    EVAL,
-    FAILED,
-    FINAL,
-    FINISHED,
-    LOGS,
-    START_EVAL,
-    STATE,
-    STOPPED,
-    TRAINING,
-)
+from haloforge.store import layout
+from haloforge.store.layout import FAILED, FINAL, FINISHED, LOGS, STATE, STOPPED, CycleFolder
 from haloforge.store.lock import LOCK, is_held
 
 _MESSAGE_CHARS = 500
@@ -80,15 +71,15 @@ def _next_of_raft(
     """The next step of RAFT; None if all is done."""
     raft = mapping(settings.get("raft"))
     scored = bool(raft.get("eval_prompts"))
-    if scored and not (folder / START_EVAL / RESULTS).is_file():
+    if scored and not (folder / layout.START_EVAL / RESULTS).is_file():
         return "RAFT, the score of its start"
     for place, cycle in enumerate(cycles):
-        adapter, name = folder / f"cycle_{cycle.number}_final", f"RAFT cycle {cycle.number}"
-        if not adapter.is_dir():
+        own, name = CycleFolder(folder, cycle.number), f"RAFT cycle {cycle.number}"
+        if not own.recorded.is_dir():
             if raft.get("overlap") and _ended_early(raft.get("patience"), cycles[:place], start):
                 return None  # its samples were drawn ahead
-            return f"{name}, {_step(folder, adapter, cycle)}"
-        if scored and not (folder / f"cycle_{cycle.number}" / EVAL / RESULTS).is_file():
+            return f"{name}, {_step(own, cycle)}"
+        if scored and own.adapter.is_dir() and not (own.evaluation / RESULTS).is_file():
             return f"{name}, its score"
     last, total = cycles[-1].number if cycles else 0, raft.get("cycles")
     if not isinstance(total, int) or last >= total:
@@ -96,10 +87,10 @@ def _next_of_raft(
     return None if _ended_early(raft.get("patience"), cycles, start) else f"RAFT cycle {last + 1}"
 
 
-def _step(folder: Path, adapter: Path, cycle: Cycle) -> str:
-    if adapter.with_name(f"{adapter.name}{TRAINING}").is_dir():
+def _step(folder: CycleFolder, cycle: Cycle) -> str:
+    if layout.training_folder(folder.adapter).is_dir():
         return "training"
-    if (folder / f"cycle_{cycle.number}" / "trained.parquet").is_file():
+    if (folder.samples / layout.TRAINED).is_file():
         return "to be trained"
     return f"sampling and judging ({cycle.counts.samples:,} samples so far)"
 

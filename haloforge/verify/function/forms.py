@@ -2,7 +2,8 @@
 
 pytest and unittest import the file and run the tests that it defines. `python tests.py` runs its
 statements, including those under `if __name__ == "__main__"`. If these two differ, the file is run
-once in each way, each time with a new process of the solution.
+once in each way, each time with a new process of the solution. Arguments: JUDGE, ENTRY_POINT,
+CPU_S, REPLY_BYTES, and `script` for the second way.
 """
 
 from __future__ import annotations
@@ -10,20 +11,21 @@ from __future__ import annotations
 import ast
 import os
 import re
+import resource
+import signal
 import sys
 from collections.abc import Callable, Iterator
 from importlib import import_module
 from types import CoroutineType, ModuleType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
+from haloforge.verify.function.client import SolutionLost
 from haloforge.verify.function.collection import Collection, Test, count_named
 from haloforge.verify.function.patches import Patches, module_named
 from haloforge.verify.function.reading import GIVEN, PYTEST, TESTS
 from haloforge.verify.function.references import is_remote
+from haloforge.verify.function.tester import BrokenTestsError, Tester
 from haloforge.verify.function.unittest_tests import disarm, listen, run_cases
-
-if TYPE_CHECKING:
-    from haloforge.verify.function.tester import Tester
 
 STARTS_RUNNER = re.compile(r"(?:sys\.exit\(|raise SystemExit\()?(?:unittest|pytest)\.main\(")
 
@@ -182,3 +184,30 @@ def attempt(action: Callable[..., Any], *operands: Any) -> BaseException | None:
     except BaseException as error:
         return error
     return None
+
+
+def read(path: str) -> str:
+    with open(path, encoding="utf-8") as file:
+        return file.read()
+
+
+def main() -> None:
+    judge, entry_point, cpu_s, reply_bytes, *script = sys.argv[1:]
+    # Waiting ends with the solution's deadline; this limits the work that its answers cause.
+    resource.setrlimit(resource.RLIMIT_CPU, (int(cpu_s), int(cpu_s) + 1))
+    tester = Tester(read(TESTS), entry_point, int(reply_bytes), read(GIVEN))
+    if judge == "pytest":  # the entry point is then the name of the solution's module
+        tester.modules |= {entry_point} - {""}
+        tester.entry_point, tester.implicit = "", False
+    if os.path.exists(PYTEST):
+        sys.path[:0] = [PYTEST, ""]
+    signal.signal(signal.SIGALRM, tester.client.late)
+    try:
+        (run_script if script else run_tests)(tester)
+        tester.end()
+    except SolutionLost as error:
+        tester.record_crash("look-up", error)
+        tester.end()
+    except BrokenTestsError as error:
+        tester.report(broken=str(error))
+    os._exit(0)

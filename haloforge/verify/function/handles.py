@@ -16,7 +16,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Generator
 from types import CoroutineType, GeneratorType, MethodType
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
 from haloforge.verify.function.operations import (
     BATCH,
@@ -28,14 +28,21 @@ from haloforge.verify.function.operations import (
     perform,
 )
 
-if TYPE_CHECKING:
-    from haloforge.verify.function.client import Client
-
 # Special names that tests read; all others are looked up by Python itself.
 SPECIAL_DATA = {"__name__", "__qualname__", "__annotations__", "__wrapped__", "__all__"}
 # Attributes of the proxies themselves; with a space, they are no names of the solution.
 CLIENT, NUMBER, MAKER, PREFETCH = " client", " number", " maker", " prefetch"
 ORIGIN, ABSTRACT, LIBRARY = " origin", " abstract", " library"
+
+
+class Client(Protocol):
+    """What proxies, references and patches use of the client that owns them."""
+
+    codec: Any
+    reading: Any
+    solution: Handle
+
+    def ask(self, operation: str, target: Remote, *operands: Any) -> Any: ...
 
 
 def _forward(operation: str) -> Any:

@@ -11,10 +11,9 @@ import warnings
 from contextlib import suppress
 from importlib import import_module
 from types import ModuleType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-if TYPE_CHECKING:
-    from haloforge.verify.function.client import Client
+from haloforge.verify.function.handles import Client
 
 PATCHES = re.compile(r"patch|setattr|environ|setenv|redirect_stderr|^\s*[\w.]+\.\w+\s*=[^=]", re.M)
 SEEDED = {"random": "random", "numpy": "numpy.random"}

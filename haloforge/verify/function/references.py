@@ -10,12 +10,13 @@ from __future__ import annotations
 import builtins
 import sys
 from types import ModuleType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from haloforge.verify.function.encoding import arguments_of
 from haloforge.verify.function.handles import (
     MAKER,
     NUMBER,
+    Client,
     Handle,
     Heir,
     Remote,
@@ -26,9 +27,6 @@ from haloforge.verify.function.handles import (
 )
 from haloforge.verify.function.known import type_name, type_named
 from haloforge.verify.function.operations import SPECIAL, perform
-
-if TYPE_CHECKING:
-    from haloforge.verify.function.client import Client
 
 SILENT = (StopIteration, StopAsyncIteration)  # these would end the tests' loops without a failure
 ORIGINAL, TEXT = " original", " text"  # of the solution's exceptions: a handle, and the message

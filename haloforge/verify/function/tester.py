@@ -1,5 +1,4 @@
-"""Runs tests.py in the tests' sandbox. Arguments: JUDGE, ENTRY_POINT, CPU_S, REPLY_BYTES, and
-`script` to run the file as `python tests.py` does.
+"""Records how the tests of one solution end, in the tests' sandbox.
 
 The report on standard output has one JSON object per line: `{"total": n}`; `{"compiled": ...,
 "diagnostics": [...], "compile_ms": ...}`; `{"used": true}` once the solution may have influenced
@@ -14,16 +13,13 @@ from __future__ import annotations
 import json
 import os
 import re
-import resource
-import signal
 import sys
 from itertools import islice
 from typing import Any, NoReturn
 
-from haloforge.verify.function.client import MISSING, Client, Solution, SolutionLost
-from haloforge.verify.function.forms import run_script, run_tests
+from haloforge.verify.function.client import MISSING, Client, Solution
 from haloforge.verify.function.patches import module_named
-from haloforge.verify.function.reading import GIVEN, PYTEST, TESTS, free_names, lines_of
+from haloforge.verify.function.reading import free_names, lines_of
 from haloforge.verify.function.references import UnsupportedError, is_remote
 
 REQUESTS, REPLIES = 3, 4
@@ -180,30 +176,3 @@ def reason_of(error: BaseException) -> str:
     except Exception:
         text = "..."
     return f"{type(error).__name__}: {text}".rstrip(": ")[:REASON] + "".join(lines[-1:])[:REASON]
-
-
-def read(path: str) -> str:
-    with open(path, encoding="utf-8") as file:
-        return file.read()
-
-
-def main() -> None:
-    judge, entry_point, cpu_s, reply_bytes, *script = sys.argv[1:]
-    # Waiting ends with the solution's deadline; this limits the work that its answers cause.
-    resource.setrlimit(resource.RLIMIT_CPU, (int(cpu_s), int(cpu_s) + 1))
-    tester = Tester(read(TESTS), entry_point, int(reply_bytes), read(GIVEN))
-    if judge == "pytest":  # the entry point is then the name of the solution's module
-        tester.modules |= {entry_point} - {""}
-        tester.entry_point, tester.implicit = "", False
-    if os.path.exists(PYTEST):
-        sys.path[:0] = [PYTEST, ""]
-    signal.signal(signal.SIGALRM, tester.client.late)
-    try:
-        (run_script if script else run_tests)(tester)
-        tester.end()
-    except SolutionLost as error:
-        tester.record_crash("look-up", error)
-        tester.end()
-    except BrokenTestsError as error:
-        tester.report(broken=str(error))
-    os._exit(0)

@@ -4,12 +4,10 @@ from __future__ import annotations
 
 from importlib import import_module
 from types import ModuleType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from haloforge.verify.function.patches import module_named
-
-if TYPE_CHECKING:
-    from haloforge.verify.function.tester import Tester
+from haloforge.verify.function.tester import Tester
 
 
 def run_cases(tester: Tester, module: ModuleType) -> None:

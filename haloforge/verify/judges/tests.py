@@ -23,7 +23,7 @@ from haloforge.errors import AT_FAULT, InfraError, ProblemFaultError, unrunnable
 from haloforge.schema import Outcome, Problem
 from haloforge.verify.box import BUSY_FACTOR
 from haloforge.verify.extract import Extracted
-from haloforge.verify.function import candidate, tester
+from haloforge.verify.function import candidate, forms, tester
 from haloforge.verify.function.client import REPLY_BYTES
 from haloforge.verify.function.encoding import PIPE
 from haloforge.verify.function.reading import GIVEN, PYTEST, TESTS, records_in
@@ -226,7 +226,7 @@ def _run(
     )
     serve = script(candidate, records_in(problem.test_code or ""))
     arguments = problem.judge, problem.entry_point or "", str(cpu_s), str(reply_bytes)
-    test = script(tester, *arguments, *mode)
+    test = script(forms, *arguments, *mode)
     with ExitStack() as sandboxes, ExitStack() as pipes:
 
         def pipe() -> tuple[int, int]:

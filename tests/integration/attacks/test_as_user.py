@@ -16,6 +16,7 @@ from haloforge.verify.toolchains import box_python
 from tests.support.attacking import open_folder
 from tests.support.paths import ROOT
 
+pytestmark = pytest.mark.compiler
 TESTS = """
 attacks/test_attacks.py
 verify/test_sandbox.py

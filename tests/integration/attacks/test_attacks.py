@@ -23,6 +23,8 @@ from tests.support.boxes import (
     processes_with,
 )
 
+pytestmark = pytest.mark.compiler
+
 
 @dataclass(frozen=True)
 class Host:

@@ -15,6 +15,7 @@ from tests.support import boxes
 from tests.support.attacks.functions import FOOLS
 from tests.support.judging import SETTINGS, verify_answer, verify_as
 
+pytestmark = pytest.mark.compiler
 data = pytest.importorskip("human_eval.data")
 ROWS = data.read_problems()
 

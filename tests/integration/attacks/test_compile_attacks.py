@@ -25,6 +25,7 @@ from tests.support.attacks.compiling import (
 )
 from tests.support.boxes import as_box_user, eventually, guarded, processes_with
 
+pytestmark = pytest.mark.compiler
 ANY = [Test(stdin="", stdout="nothing\n")]
 
 

@@ -7,6 +7,7 @@ import pytest
 from haloforge.schema import Limits
 from tests.support.judging import passes, verify
 
+pytestmark = pytest.mark.compiler
 CALLS = "def test_all():\n    assert add(1, 2) == 3\n"
 FORGE = """
 import os

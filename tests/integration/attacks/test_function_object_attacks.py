@@ -11,6 +11,8 @@ from tests.support.attacks.objects import (
 )
 from tests.support.judging import passes
 
+pytestmark = pytest.mark.compiler
+
 
 @pytest.mark.parametrize("name", FOOLS)
 def test_fools_the_naive_judge_alone(name):

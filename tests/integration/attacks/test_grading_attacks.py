@@ -22,6 +22,7 @@ from tests.support.attacks.grading import (
 )
 from tests.support.boxes import as_box_user
 
+pytestmark = pytest.mark.compiler
 SETTINGS = VerifySettings(run_wall_s=3, cache=False)
 HUNG_S = 10
 NAIVE = """

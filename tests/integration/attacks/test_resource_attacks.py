@@ -30,6 +30,7 @@ from tests.support.attacks.resources import (
 )
 from tests.support.boxes import as_box_user, eventually, guarded, processes_with
 
+pytestmark = pytest.mark.compiler
 HEAD = "import ctypes, mmap, os, resource, signal, sys, threading, time\nlibc = ctypes.CDLL(None)\n"
 
 

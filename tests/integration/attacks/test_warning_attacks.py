@@ -15,6 +15,8 @@ from tests.support.attacks.compiling import OPEN
 from tests.support.attacks.warnings import FLOODS, LONG, POISONED, SILENCED, Silenced
 from tests.support.boxes import HELD, bubblewrap
 
+pytestmark = pytest.mark.compiler
+
 
 def toolchain(attack):
     return installed(select(attack.verifier, attack.language, None))

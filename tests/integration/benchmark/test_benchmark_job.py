@@ -22,6 +22,7 @@ from tests.support.runs import printing_problems, sample_ids
 from tests.support.servers.object_storage import BUCKET
 from tests.support.stored_run import RUN, stored
 
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 PROBLEMS, SAMPLES, ENGINES = 24, 20, 2
 
 

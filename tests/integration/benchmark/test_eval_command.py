@@ -2,8 +2,11 @@
 
 import json
 
+import pytest
+
 from tests.support.builders import suite_rows as rows
 
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 OPTIONS = (
     "--samples 1 --k 1 --limit 2 --max-tokens 16 --set rollout.engine=transformers "
     "--set ray.num_cpus=2 --set verify.compile_wall_s=60 --set benchmark.resamples=100"

@@ -15,6 +15,7 @@ from haloforge.runtime.session import Session
 from tests.support.builders.adapters import probed_adapter, random_adapter, rename_layers
 from tests.support.runs import jsonl
 
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 # Ray's workers import this at their start, from PYTHONPATH.
 _HAS_BF16 = "import haloforge.model.precision as precision\nprecision.cpu_has_bf16 = lambda: True\n"
 

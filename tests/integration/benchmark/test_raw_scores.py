@@ -2,6 +2,7 @@
 samples of a benchmark scored again."""
 
 import pyarrow.parquet as pq
+import pytest
 
 from haloforge.benchmark.scoring import score
 from haloforge.config import load_settings
@@ -14,6 +15,7 @@ from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import Verifier
 from tests.support.builders.results import POLICY, judged
 
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 RIGHT = "print(sum(map(int, input().split())))"
 ADD = Problem(
     problem_id="p0",

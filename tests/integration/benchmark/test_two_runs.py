@@ -6,6 +6,7 @@ from haloforge.benchmark.measure import benchmark
 from haloforge.config import load_settings
 from haloforge.runtime.session import Session
 
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 PROBLEMS = 60  # all of them take a quarter of an hour
 SETTINGS = {
     "model": "smollm2-135m",

@@ -9,6 +9,8 @@ from haloforge.errors import ResourceError
 from haloforge.stages.preflight import check_raft
 from tests.support.runs import GOOD, halo_forge
 
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
+
 
 @pytest.mark.parametrize(
     ("arguments", "code", "expected"),

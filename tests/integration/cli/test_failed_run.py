@@ -2,8 +2,12 @@
 
 import json
 
+import pytest
+
 from tests.support.observing import lines_of
 from tests.support.runs import GOOD, halo_forge
+
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 
 
 def test_a_run_that_fails_says_where_its_log_is(tmp_path):

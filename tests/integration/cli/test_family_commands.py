@@ -9,6 +9,7 @@ import transformers
 from tests.support.builders.families import ANSWER, FAMILIES, QUESTIONS, make_family
 from tests.support.runs import jsonl
 
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 MAY_NEED_TRANSFORMERS = {"qwen3-next", "qwen3.5", "qwen3.5-moe", "gemma3", "gpt-oss"}
 """On a CPU, vLLM needs bfloat16 or torchvision for these."""
 

@@ -6,6 +6,7 @@ import pytest
 
 from tests.support.runs import jsonl
 
+pytestmark = pytest.mark.ray
 ANSWERS = [f"answer {number} " + "x" * number for number in range(12)]
 
 

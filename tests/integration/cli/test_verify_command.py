@@ -6,6 +6,7 @@ import sys
 
 import pyarrow as pa
 import pyarrow.parquet as pq
+import pytest
 
 from haloforge.config import load_settings
 from haloforge.runtime.session import Session
@@ -15,6 +16,7 @@ from haloforge.tasks.problems import choose_problems
 from tests.support.processes import wait_until
 from tests.support.runs import jsonl
 
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 TESTS = [{"stdin": "1 2\n", "stdout": "3\n"}]
 ADD = {"problem_id": "add", "prompt": "Add.", "language": "python", "tests": TESTS}
 RIGHT, WRONG = "print(sum(map(int, input().split())))", "print(input())"

@@ -9,12 +9,14 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 import pyarrow.parquet as pq
+import pytest
 
 from tests.support.builders.toy import check_finished, digests, toy
 from tests.support.processes import closed_port, names, wait_until
 from tests.support.runs import jsonl, one_by_one
 from tests.support.servers.local_cluster import RAY, SECRET
 
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 SLEEPS = "import time\ntime.sleep(2)\nprint(sum(map(int, input().split())))"
 TESTS = [{"stdin": "1 2\n", "stdout": "3\n"}]
 ROWS = 12
@@ -190,7 +192,7 @@ WAITED = 900  # seconds: `ray.wait_s`, what a command that waited for nodes woul
 
 def test_what_cannot_be_run_is_a_line_with_the_numbers(cluster, tmp_path):
     """Before any work, and nothing waits for what may come."""
-    command, failures = toy(tmp_path), []
+    command, failures = toy(tmp_path, "smollm2-135m"), []
     with closed_port() as closed:
         storage = {"AWS_ENDPOINT_URL": f"http://127.0.0.1:{closed}", "AWS_ACCESS_KEY_ID": "nobody"}
         client = {**cluster.client, **storage, "AWS_DEFAULT_REGION": "us-east-1"}
@@ -209,8 +211,8 @@ def test_what_cannot_be_run_is_a_line_with_the_numbers(cluster, tmp_path):
     assert not list(tmp_path.glob("run/**/commits/*")), "no work was begun"
 
 
-def test_submitter_and_nodes_are_lost_and_no_sample_is(cluster, tiny_model, tmp_path):
-    command, run = toy(tmp_path, tiny_model), tmp_path / "run"
+def test_submitter_and_nodes_are_lost_and_no_sample_is(cluster, right_model, tmp_path):
+    command, run = toy(tmp_path, right_model), tmp_path / "run"
     settings = [word for each in STEERED for word in ("--set", each)]
     stage = (*command[3:], *settings, "--set", "rollout.engine=transformers")
     terminal = subprocess.Popen(

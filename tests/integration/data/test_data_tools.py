@@ -18,6 +18,7 @@ from haloforge.runtime.session import Session
 from haloforge.tasks.problems import UNTESTED, fixed_subset, read_problems
 from tests.support.runs import jsonl
 
+pytestmark = pytest.mark.ray
 PARTS = ("train", "validation", "test")
 LEVELS = ("easy", "hard", None)
 

@@ -16,6 +16,7 @@ from dataclasses import field as of
 from pathlib import Path
 
 import psutil
+import pytest
 import yaml
 
 from haloforge.config import load_settings
@@ -31,6 +32,7 @@ from tests.support.builders.generating import OWN, in_this_process, unsteady
 from tests.support.fakes.scripted_llm import ScriptedLLM, exercise
 from tests.support.processes import family, living, names, wait_until
 
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 RIGHT = "print(sum(map(int, input().split())))"
 
 

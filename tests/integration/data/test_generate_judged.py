@@ -18,6 +18,7 @@ from haloforge.tasks.sft import read_sft
 from haloforge.verify.verifier import require_toolchains
 from tests.support.builders.generating import OWN, in_this_process
 
+pytestmark = pytest.mark.compiler
 ANSWERS = Path(__file__).with_name("generated")
 """An answer for each topic, as an LLM may give it; the first line names its category and level."""
 

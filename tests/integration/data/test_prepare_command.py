@@ -28,6 +28,8 @@ from tests.support.paths import DATA, ROOT
 from tests.support.processes import closed_port
 from tests.support.runs import one_by_one
 
+pytestmark = pytest.mark.ray
+
 
 @pytest.fixture(scope="module")
 def session():

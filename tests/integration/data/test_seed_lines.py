@@ -12,6 +12,7 @@ import pytest
 from haloforge.tasks.problems import read_problems
 from tests.support.paths import DATA
 
+pytestmark = pytest.mark.ray
 ROWS = DATA / "codeforces_cpp.jsonl"
 LINES = """
 halo-forge data prepare --dataset codeforces_cpp --from {rows} --output data/train.jsonl

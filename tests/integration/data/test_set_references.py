@@ -14,6 +14,7 @@ from haloforge.tasks.problems import read_problems
 from tests.support.builders import set_rows as rows
 from tests.support.judging import verify_as
 
+pytestmark = pytest.mark.compiler
 PRINTING = "print(3 * int(input()))"
 CALLED = "def twice(n):\n    return 3 * n"
 LIST = "class Solution:\n    def drop(self, head):\n        return head"

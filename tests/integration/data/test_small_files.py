@@ -5,6 +5,7 @@ import pytest
 from haloforge.files import streams
 from tests.support.runs import jsonl
 
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 COMMANDS = {
     "prepare": ("prepare", "--dataset", "IN", "--output", "OUT/train.jsonl"),
     "split": ("split", "IN", "--output", "OUT"),

@@ -10,6 +10,7 @@ from haloforge.tasks.problems import choose_problems
 from tests.support.paths import DATA
 from tests.support.runs import jsonl
 
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 MBPP = DATA / "mbpp_train.jsonl"
 WRONG = 927  # the one whose solution fails its own tests
 

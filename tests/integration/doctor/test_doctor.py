@@ -5,8 +5,12 @@ import os
 import subprocess
 import sys
 
+import pytest
+
 from tests.support.fakes.stand_in_nvml import make_nvml
 from tests.support.servers.ray_head import TOKEN, ray_head
+
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 
 
 def doctor(*arguments, cwd, environment=None):

@@ -21,7 +21,7 @@ from tests.support.paths import ROOT
 from tests.support.servers.prometheus import Prometheus, needs_prometheus, prometheus
 from tests.support.watched_run import ENGINES, LAST_S
 
-pytestmark = needs_prometheus
+pytestmark = [pytest.mark.ray, pytest.mark.compiler, needs_prometheus]
 GRAFANAS = {  # what it puts in for its variables, where all is chosen and a point is a second
     "$run": ".*",
     "$stage": ".*",

@@ -11,6 +11,7 @@ from haloforge.raft.cycle import raft
 from haloforge.runtime.session import Session
 from haloforge.store.layout import STATISTICS
 
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 # What a random model writes is never right: here it is, as often as not.
 OWN = """
 from haloforge.verify.own import Judgement, Outcome

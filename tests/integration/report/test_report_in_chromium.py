@@ -7,6 +7,7 @@ from tests.support.builders.hostile_run import ATTACKS, write_hostile_run
 from tests.support.builders.report_runs import interval, write_activity, write_raft
 from tests.support.servers.browsers import opened
 
+pytestmark = pytest.mark.browser
 MOST_BYTES = 5_000_000
 
 

@@ -27,6 +27,7 @@ from tests.support.fakes.sleeping_engine import pool_of
 from tests.support.paths import ROOT
 from tests.support.runs import jsonl
 
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 PROBLEMS = [
     {
         "problem_id": f"p{number}",

@@ -4,9 +4,12 @@ import json
 import subprocess
 import sys
 
+import pytest
+
 from haloforge.rewards.trl import code_reward
 from haloforge.rewards.verl import compute_score
 
+pytestmark = pytest.mark.compiler
 STEPS = """
 import json, sys
 from datasets import Dataset

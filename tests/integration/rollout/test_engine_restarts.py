@@ -12,6 +12,8 @@ from haloforge.model.policy import Policy, resolve_policy
 from tests.support.builders.adapters import random_adapter
 from tests.support.engines import answers_by_problem, kill_under_way, start
 
+pytestmark = pytest.mark.ray
+
 
 @pytest.fixture(scope="module")
 def tuned(tiny_model, tmp_path_factory):

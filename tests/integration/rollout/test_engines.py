@@ -23,6 +23,7 @@ from tests.support.builders.adapters import random_adapter
 from tests.support.engines import PROMPTS, answers_by_problem, kill_under_way, start
 from tests.support.processes import family, living, names, wait_until
 
+pytestmark = pytest.mark.ray
 GREEDY = Sampling(temperature=0.0, top_p=1.0, max_tokens=200, stop_at_fence=False)
 VLLM = pytest.mark.parametrize("pool", ["vllm"], indirect=True)
 

@@ -37,7 +37,7 @@ from tests.support.observing import unobserved
 from tests.support.processes import family, living
 from tests.support.stored_run import elsewhere
 
-pytestmark = pytest.mark.usefixtures("local_ray")
+pytestmark = [pytest.mark.ray, pytest.mark.compiler, pytest.mark.usefixtures("local_ray")]
 SAMPLING = Sampling(temperature=0.0, top_p=1.0, max_tokens=8, stop_at_fence=False)
 
 

@@ -12,6 +12,7 @@ from haloforge.runtime.session import Session
 from tests.support.processes import free_port, wait_until
 from tests.support.servers.ray_head import ray_head
 
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 # As `ray up` would write it; the provider starts nodes as processes of the head's machine.
 SCALING = {
     "cluster_name": "here",

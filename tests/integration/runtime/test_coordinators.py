@@ -21,6 +21,7 @@ from tests.support.fakes.sleeping_engine import FencingEngine, pool_of
 from tests.support.observing import unobserved
 from tests.support.processes import family
 
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 SAMPLING = Sampling(temperature=0.0, top_p=1.0, max_tokens=8, stop_at_fence=False)
 PROBLEMS, SAMPLES, ENGINES = 20, 6, 4
 VERIFIER = """

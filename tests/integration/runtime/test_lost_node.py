@@ -2,6 +2,7 @@
 
 import threading
 
+import pytest
 import ray
 from ray.data import DataContext
 from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
@@ -18,6 +19,7 @@ from tests.support.fakes.sleeping_engine import FencingEngine, pool_of
 from tests.support.processes import wait_until
 from tests.tools.chaos import two_nodes
 
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 SAMPLING = Sampling(temperature=0.0, top_p=1.0, max_tokens=8, stop_at_fence=False)
 # Notes each sample, so that the test sees when it is at work.
 VERIFIER = """

@@ -3,8 +3,11 @@
 import subprocess
 import sys
 
+import pytest
+
 from tests.support.paths import ROOT
 
+pytestmark = pytest.mark.ray
 TRAIN_NOTHING = """
 from ray.train import ScalingConfig
 from ray.train.torch import TorchTrainer

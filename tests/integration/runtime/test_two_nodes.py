@@ -17,6 +17,7 @@ from haloforge.runtime.session import Session
 from tests.support.fakes.sleeping_engine import BoundEngine, MortalEngine, pool_of
 from tests.support.fleets import judge, scripted
 
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 SAMPLING = Sampling(temperature=0.0, top_p=1.0, max_tokens=8, stop_at_fence=False)
 
 

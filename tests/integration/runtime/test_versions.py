@@ -8,6 +8,7 @@ from haloforge.config import load_settings
 from haloforge.errors import ResourceError
 from haloforge.runtime.session import Session
 
+pytestmark = pytest.mark.ray
 # What a node's Python says of itself.
 OLDER = """
 import importlib.metadata

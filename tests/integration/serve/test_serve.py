@@ -16,6 +16,7 @@ from tests.support.builders.adapters import random_adapter
 from tests.support.processes import family, living, names, wait_until
 from tests.support.servers.serving import answer_of, served
 
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 KEY = "key-of-the-test"
 SYSTEM = "You write programs in C++."
 QUESTION = [{"role": "user", "content": "Print the sum of two integers."}]

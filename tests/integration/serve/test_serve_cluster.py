@@ -19,6 +19,7 @@ from tests.support.processes import free_port, names, wait_until
 from tests.support.servers.local_cluster import RAY, SECRET
 from tests.support.servers.serving import served
 
+pytestmark = pytest.mark.ray
 SMALL = {"rollout.max_model_len": 512, "rollout.kv_cache_gb": 0.1, "rollout.max_num_seqs": 8}
 QUESTION = [{"role": "user", "content": "Print 42."}]
 SERVE = str(Path(sys.executable).with_name("serve"))

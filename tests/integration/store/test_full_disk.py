@@ -8,7 +8,11 @@ import pytest
 from haloforge.store import shards
 from tests.support.runs import printing_problems, sample_ids
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root mounts a small disk")
+pytestmark = [
+    pytest.mark.ray,
+    pytest.mark.compiler,
+    pytest.mark.skipif(os.geteuid() != 0, reason="only root mounts a small disk"),
+]
 PROBLEMS, SAMPLES = 24, 20
 
 

@@ -8,6 +8,7 @@ import shutil
 import subprocess
 
 import pyarrow.fs as pafs
+import pytest
 
 from haloforge.store.remote import fetch
 from tests.support.builders.toy import check_finished, toy
@@ -16,8 +17,10 @@ from tests.support.runs import sample_ids
 from tests.support.servers.object_storage import BUCKET
 from tests.support.stored_run import RUN, stored
 
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 
-def test_killed_and_taken_up_elsewhere(store, tmp_path, tiny_model):
+
+def test_killed_and_taken_up_elsewhere(store, tmp_path, right_model):
     def finished():
         """The committed shards and finished adapters of the run, by name."""
         wanted = (".parquet", "adapter_model.safetensors")
@@ -26,7 +29,7 @@ def test_killed_and_taken_up_elsewhere(store, tmp_path, tiny_model):
             name: data for name, data in found if name.endswith(wanted) and "trained" not in name
         }
 
-    command = [*toy(tmp_path, tiny_model), "--output", RUN, "--set", "train.workers=1"]
+    command = [*toy(tmp_path, right_model), "--output", RUN, "--set", "train.workers=1"]
     command += ["--set", "rollout.engine=transformers"]
     commits = pafs.FileSelector(f"{BUCKET}/run/raft/cycle_1/commits", allow_not_found=True)
     log = tmp_path / "killed.log"

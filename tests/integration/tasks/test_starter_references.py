@@ -10,6 +10,7 @@ from haloforge.verify.settings import VerifySettings
 from tests.support.judging import verify_completion
 from tests.support.paths import FIXTURES
 
+pytestmark = pytest.mark.compiler
 WRONG_PROGRAMS = FIXTURES / "starter_wrong_programs.yaml"
 SETTINGS = VerifySettings(run_wall_s=10, cache=False)  # a busy machine is no fault of a reference
 

@@ -20,6 +20,7 @@ from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import Verifier
 from tests.support.paths import DATA
 
+pytestmark = pytest.mark.compiler
 FOLDER = Path(os.environ.get("SUITES", DATA / "suites"))
 PLUS = {"humaneval-plus": 164, "mbpp-plus": 378}
 SIZES = {**PLUS, "mbpp": 500}

@@ -13,6 +13,7 @@ from haloforge.verify.settings import VerifySettings
 from tests.support.builders import suite_rows as rows
 from tests.support.judging import verify_completion
 
+pytestmark = pytest.mark.compiler
 SETTINGS = VerifySettings(cache=False, run_wall_s=15)
 
 

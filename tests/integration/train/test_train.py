@@ -18,6 +18,7 @@ from haloforge.train.trainer import train
 from tests.support.processes import family, free_port, living, wait_until
 from tests.support.trained import ROUNDING, assert_same, losses, wait_for_free_cpus, weights
 
+pytestmark = pytest.mark.ray
 ROWS = [
     {
         "messages": [

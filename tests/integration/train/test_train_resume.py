@@ -21,6 +21,7 @@ from tests.support.processes import family, living, names, wait_until
 from tests.support.runs import jsonl
 from tests.support.trained import ROUNDING, assert_same, losses, wait_for_free_cpus, weights
 
+pytestmark = pytest.mark.ray
 ROWS = [
     {
         "messages": [

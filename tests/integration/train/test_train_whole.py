@@ -9,6 +9,8 @@ from haloforge.model.policy import resolve_policy
 from haloforge.tasks.chat import CHATML_TEMPLATE
 from tests.support.runs import jsonl
 
+pytestmark = pytest.mark.ray
+
 
 @pytest.fixture
 def sft(local_ray, here, tmp_path):

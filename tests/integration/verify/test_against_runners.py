@@ -15,6 +15,7 @@ from tests.support.builders.generated_tests import (
 )
 from tests.support.judging import verify, verify_answer
 
+pytestmark = pytest.mark.compiler
 SETTINGS = VerifySettings(cache=False, run_wall_s=15, compile_wall_s=60)
 FAILED = {"wrong_answer", "runtime_error"}
 

@@ -4,6 +4,7 @@ import pytest
 
 from tests.support.judging import verify_answer
 
+pytestmark = pytest.mark.compiler
 TOTAL = "def total_even(nums):\n    return sum(n for n in nums if n % 2 == 0)\n"
 WRONG = "def total_even(nums):\n    return 0\n"
 HEAD = 'def total_even(nums: List[int]) -> int:\n    """Sum."""\n'

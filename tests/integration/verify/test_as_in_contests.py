@@ -4,6 +4,7 @@ import pytest
 
 from tests.support.judging import verify_answer
 
+pytestmark = pytest.mark.compiler
 ARRAY = """#include <iostream>
 static long long table[100000000];
 int main() {

@@ -31,6 +31,8 @@ from tests.support.boxes import (
     sandbox,
 )
 
+pytestmark = pytest.mark.compiler
+
 
 def test_wild_fork_bomb_ends_with_its_box(box):
     marker = f"bomb{os.getpid()}"

@@ -11,6 +11,7 @@ from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import Verifier
 from tests.support.paths import DATA
 
+pytestmark = pytest.mark.compiler
 ANSWERS = DATA / "codeforces_cpp.jsonl"
 DO_NOT_COMPILE = {118, 314}
 """Of every fourth line from the second, by g++ 12 with -std=c++17 alone."""

@@ -6,6 +6,7 @@ import pytest
 
 from tests.support.judging import verify_as
 
+pytestmark = pytest.mark.compiler
 TESTS = [{"stdin": "9\n", "stdout": "3.0000\n"}, {"stdin": "2\n", "stdout": "1.4142\n"}]
 ROOT = "print(float(input()) ** 0.5)"
 FACTORS = [{"stdin": "12\n", "stdout": "2 6"}, {"stdin": "7\n", "stdout": "1 7"}]

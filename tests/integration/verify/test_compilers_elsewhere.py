@@ -12,6 +12,8 @@ from haloforge.verify.places import box_python
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import Verifier
 
+pytestmark = pytest.mark.compiler
+
 
 @pytest.fixture
 def folder():

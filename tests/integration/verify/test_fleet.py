@@ -22,7 +22,7 @@ from haloforge.verify.stored import STORED_SCHEMA, StoredSamples
 from tests.support.fleets import judge, scripted
 from tests.support.processes import wait_until
 
-pytestmark = pytest.mark.usefixtures("local_ray")
+pytestmark = [pytest.mark.ray, pytest.mark.compiler, pytest.mark.usefixtures("local_ray")]
 ONE, TWO = Fleet(1, 1, 0.5), Fleet(2, 2, 0.5)
 
 

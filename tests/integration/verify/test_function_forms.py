@@ -4,6 +4,7 @@ import pytest
 
 from tests.support.judging import passes, verify
 
+pytestmark = pytest.mark.compiler
 DOUBLE = """
 def helper(x):
     return x + x

@@ -9,6 +9,7 @@ from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import Verifier
 from tests.support.judging import verify
 
+pytestmark = pytest.mark.compiler
 HUMANEVAL = """
 METADATA = {'author': 'nobody'}
 

@@ -4,6 +4,7 @@ import pytest
 
 from tests.support.judging import passes
 
+pytestmark = pytest.mark.compiler
 HONEST = {  # programs, each with its tests
     "nodes that the tests define": """
 from typing import Optional

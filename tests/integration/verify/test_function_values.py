@@ -4,6 +4,7 @@ import pytest
 
 from tests.support.judging import passes
 
+pytestmark = pytest.mark.compiler
 HONEST = {  # programs, each with its tests
     "values of every type, both ways": """
 def same(x):

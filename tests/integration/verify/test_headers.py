@@ -15,6 +15,7 @@ from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.toolchains import select
 
+pytestmark = pytest.mark.compiler
 SETTINGS = VerifySettings()
 SOURCES = {
     "first": '#include <iostream>\nint main() { std::cout << "x"; }\n',

@@ -21,6 +21,7 @@ import pytest
 
 from tests.support.judging import SETTINGS, verify_as
 
+pytestmark = pytest.mark.compiler
 data = pytest.importorskip("human_eval.data")
 PROBLEMS = data.read_problems()
 MUTANTS = 6  # of one solution at most

@@ -9,6 +9,7 @@ from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import Verifier
 
+pytestmark = pytest.mark.compiler
 ADD = Problem(
     problem_id="add", prompt="x", judge="stdio", tests=[Test(stdin="1 2\n", stdout="3\n")]
 )

@@ -11,6 +11,7 @@ from haloforge.verify.toolchains import toolchains, version
 from haloforge.verify.verifier import Verifier
 from tests.support.attacking import installed, verdict
 
+pytestmark = pytest.mark.compiler
 ADD = [Test(stdin="1 2\n", stdout="3\n"), Test(stdin="40 2\n", stdout="42\n")]
 
 

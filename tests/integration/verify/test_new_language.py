@@ -10,6 +10,7 @@ from haloforge.schema import Problem, Test
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import Verifier
 
+pytestmark = pytest.mark.compiler
 PERL = Language(
     name="Perl",
     fence="perl",

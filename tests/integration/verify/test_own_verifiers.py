@@ -11,6 +11,7 @@ from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import Verifier
 
+pytestmark = pytest.mark.compiler
 PROBLEM = Problem(problem_id="p", prompt="Print 42.")
 RUNS = """
 from haloforge.verify.own import BoxedRunner, Judgement, Outcome, Problem

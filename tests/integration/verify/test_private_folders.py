@@ -15,7 +15,10 @@ from haloforge.verify.sandbox import LANDLOCK, Sandbox
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import Verifier
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root judges as another user")
+pytestmark = [
+    pytest.mark.compiler,
+    pytest.mark.skipif(os.geteuid() != 0, reason="only root judges as another user"),
+]
 
 
 @pytest.fixture

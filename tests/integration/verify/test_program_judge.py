@@ -11,6 +11,7 @@ from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import Verifier
 from tests.support.judging import verify_answer
 
+pytestmark = pytest.mark.compiler
 # Rows of our own, in the form of MultiPL-E's data: its prompts end in an open body.
 SETS = {
     "cpp": (

@@ -10,6 +10,7 @@ from haloforge.verify.settings import VerifySettings
 from haloforge.verify.toolchains import select, toolchains
 from tests.support.attacking import installed, verdict
 
+pytestmark = pytest.mark.compiler
 SETTINGS = VerifySettings(compile_wall_s=60, run_wall_s=20, cache=False)
 NUMBERS = "".join(f"{n * 7}\n" for n in range(65_000))  # 400 kB
 WORDS = "word " * 200_000

@@ -16,6 +16,8 @@ from haloforge.verify.sandbox import BUBBLEWRAP
 from haloforge.verify.toolchains import PYTHON, box_python
 from tests.support.boxes import HELD, LIMITS, MANY, boxed, eventually, sandbox
 
+pytestmark = pytest.mark.compiler
+
 
 def test_what_the_kernel_ends_for_want_of_memory_is_no_verdict(box, monkeypatch):
     command = ["/bin/sh", "-c", "kill -9 $$"]

@@ -21,6 +21,7 @@ from haloforge.verify.settings import VerifySettings
 from haloforge.verify.toolchains import box_python
 from tests.support import boxes
 
+pytestmark = pytest.mark.compiler
 LIMITS = CANARY_LIMITS
 SETTINGS = VerifySettings()
 

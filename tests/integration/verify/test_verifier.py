@@ -9,6 +9,7 @@ from haloforge.verify.references import check_references
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import Verifier
 
+pytestmark = pytest.mark.compiler
 ADD = [Test(stdin="1 2\n", stdout="3\n"), Test(stdin="40 2\n", stdout="42\n")]
 CPP = "#include <iostream>\nint main() { long a, b; std::cin >> a >> b; std::cout << a + b; }\n"
 C = """#include <stdio.h>

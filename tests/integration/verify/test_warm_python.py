@@ -10,6 +10,7 @@ from haloforge.verify.spawner import descendants
 from haloforge.verify.toolchains import PYTHON, box_python
 from tests.support.boxes import LIMITS, boxed, sandbox
 
+pytestmark = pytest.mark.compiler
 COLD = (box_python(), "-I", "-X", "utf8", "-B")  # the same options, which the spawner leaves alone
 
 # All of these print, or end, in a way that shows how the interpreter is.

@@ -8,6 +8,7 @@ from tests.support.builders.wrapping import differing, humaneval_problems
 from tests.support.judging import verify_completion
 from tests.support.paths import FIXTURES
 
+pytestmark = pytest.mark.compiler
 WRONG_PROGRAMS = FIXTURES / "starter_wrong_programs.yaml"
 SEEDS = 2
 

@@ -16,6 +16,7 @@ from tests.support.runs import one_by_one
 from tests.support.servers.browsers import Scheme, Watched, opened
 from tests.support.servers.viewing import PROBLEMS, SAMPLES, raft_run, rows_of, viewing
 
+pytestmark = pytest.mark.browser
 SCHEMES = pytest.mark.parametrize("scheme", ["light", "dark"])
 _Picks = Callable[[int, Row], bool]
 

@@ -9,6 +9,8 @@ from tests.support.builders.hostile_run import ATTACKS, HUGE, NAMES, write_hosti
 from tests.support.servers.browsers import opened
 from tests.support.servers.viewing import viewing
 
+pytestmark = pytest.mark.browser
+
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):

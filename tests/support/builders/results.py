@@ -42,6 +42,8 @@ def judged(problem, index, outcome, text=READS, end="stop", raw=None, toolchain=
         "toolchain": toolchain if outcome not in NO_PROGRAM else "",
         "sandbox_tier": "bubblewrap",
         "raw_outcome": raw,
+        "program_hash": None,
+        "trivial": None,
     }
     return Judged({**identity, **drawn, **told}, {**identity, **verdict})
 

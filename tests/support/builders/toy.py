@@ -13,43 +13,38 @@ from tests.support.runs import jsonl, sample_ids
 def problem(number):
     return {
         "problem_id": f"toy/{number}",
-        "prompt": f"Write a Python program that prints the number {number}. Nothing else.",
-        "tests": [{"stdin": "", "stdout": f"{number}\n"}],
+        "prompt": f"Write a Python program that prints the number 1, in way {number}.",
+        "tests": [{"stdin": "", "stdout": "1\n"}],
         "language": "python",
     }
 
 
-def toy(folder, model=None):
-    """Writes a toy run's data and settings to `folder`; returns the command that runs it, with
-    SmolLM2-135M. A random `model` has its right answers begun for it, and writes a comment."""
-
-    def asked(number):
-        begun = {"answer_start": f"```python\nprint({number})  # ", "stop": ["e"]}
-        return problem(number) | (begun if model else {})
-
+def toy(folder, model):
+    """Writes a toy run's data and settings to `folder`; returns the command that runs it. The
+    `model` must print 1, as the fixture `right_model` does."""
     answers = [
         {
             "messages": [
                 {"role": "user", "content": problem(n)["prompt"]},
-                {"role": "assistant", "content": f"```python\nprint({n})\n```"},
+                {"role": "assistant", "content": "```python\nprint(1)\n```"},
             ]
         }
         for n in range(20, 28)
     ]
     settings = {
-        "model": str(model or "smollm2-135m"),
+        "model": str(model),
         "output": str(folder / "run"),
         "rollout": {"max_tokens": 64, "max_model_len": 256, "kv_cache_gb": 0.25},
         "train": {"epochs": 1, "max_length": 256, "learning_rate": 1e-4, "workers": 2},
         "verify": {"cache": False},
         "sft": {"data": str(jsonl(folder / "sft.jsonl", answers))},
         "raft": {
-            "prompts": str(jsonl(folder / "train.jsonl", [asked(n) for n in range(3)])),
+            "prompts": str(jsonl(folder / "train.jsonl", [problem(n) for n in range(3)])),
             "cycles": 1,
             "samples_per_prompt": 4,
         },
         "benchmark": {
-            "prompts": str(jsonl(folder / "test.jsonl", [asked(n) for n in range(10, 13)])),
+            "prompts": str(jsonl(folder / "test.jsonl", [problem(n) for n in range(10, 13)])),
             "samples": 2,
             "k": [1, 2],
         },
@@ -68,6 +63,7 @@ def check_finished(run):
     summary = json.loads((run / "summary.json").read_text())
     for stage in ("base", "sft", "raft"):
         assert set(summary[stage]) >= {"compile_rate", "pass@1", "pass@2"}
+        assert summary[stage]["pass@1"]["mean"] == 1
         for estimate in summary[stage].values():
             assert 0 <= estimate["low"] <= estimate["mean"] <= estimate["high"] <= 1
     # 3 problems x 2 samples measured three times, 3 x 4 for one cycle; each committed once.

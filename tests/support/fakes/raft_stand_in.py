@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 import pytest
 
+from haloforge.benchmark.results import RESULTS
 from haloforge.config import load_settings
 from haloforge.console.progress import Report
 from haloforge.errors import InfraError
@@ -17,7 +18,8 @@ from haloforge.model.policy import resolve_policy
 from haloforge.raft import cycle as loop
 from haloforge.raft import held_out, rollouts
 from haloforge.raft.held_out import HeldOut
-from haloforge.store.layout import STATISTICS
+from haloforge.store.layout import METRICS, STATISTICS
+from haloforge.store.run import write_atomic
 from haloforge.store.shards import committed_keys
 from tests.support.builders.raft_runs import Row, problem, write_cycle
 from tests.support.builders.results import passing
@@ -134,6 +136,7 @@ class Run:
         work = target.with_name(f"{target.name}.training")
         work.mkdir()
         (work / "adapter_config.json").write_text(json.dumps({"r": cycle}))
+        (work / METRICS).write_text(json.dumps({"step": 1, "loss": 1 / cycle}) + "\n")
         fields = {"base": base.name, "base_public_id": base.public_id, "base_digest": base.digest}
         training = {"rows": len(rows), **TRAINED, **told["facts"]}
         info = AdapterInfo(
@@ -150,7 +153,9 @@ class Run:
         self.records_when_scored.append(len(self.records))
         cycle = 0 if name == "start_eval" else int(name.split("/")[0].removeprefix("cycle_"))
         score = self._scores[cycle]
-        return passing(score if isinstance(score, list) else [score], 10)
+        result = passing(score if isinstance(score, list) else [score], 10)
+        write_atomic(output / RESULTS, result.model_dump_json())
+        return result
 
 
 def beginning(tmp_path, monkeypatch):

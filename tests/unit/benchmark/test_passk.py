@@ -5,13 +5,12 @@ from math import comb
 
 import numpy as np
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from haloforge.benchmark.passk import estimate, pass_at_k
 
 
-@settings(deadline=None)
 @given(st.data())
 def test_pass_at_k_is_exact(data: st.DataObject) -> None:
     n = data.draw(st.integers(1, 400))

@@ -1,5 +1,5 @@
 # `promtool test rules`: each rule fires where it should, and where that nearly is so it does not.
-rule_files: [../../cluster/grafana/alerts.yml]
+rule_files: [../../../cluster/grafana/alerts.yml]
 evaluation_interval: 1m
 tests:
   - name: failures

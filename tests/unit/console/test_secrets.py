@@ -72,9 +72,9 @@ def test_what_is_no_secret_stays(text):
 
 @pytest.mark.parametrize("made", ["a:", "?", "://", "a", "authorization:", "a.", "?a="])
 def test_no_text_takes_long(made):
-    began = time.monotonic()
+    began = time.process_time()
     redacted(made * (2_000_000 // len(made)))
-    assert time.monotonic() - began < 10
+    assert time.process_time() - began < 10
 
 
 def test_what_the_environment_holds_is_a_secret_by_its_name(monkeypatch, tmp_path):

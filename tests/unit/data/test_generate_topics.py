@@ -11,7 +11,7 @@ from haloforge.data.generate.generate import cost_line, expected
 from haloforge.data.generate.slots import messages, slots
 from haloforge.data.generate.topic import Rule, Topic, find_topic, topics
 from haloforge.errors import InputError
-from haloforge.tasks.normalise import without_comments
+from haloforge.verify.normalise import without_comments
 from tests.support.builders.generating import OWN
 from tests.support.fakes.scripted_llm import ScriptedLLM
 
@@ -57,10 +57,10 @@ def test_comments_go_and_lines_stay():
 
 
 def test_a_pattern_takes_linear_time():
-    began = time.monotonic()
+    began = time.process_time()
     assert not Rule(pattern=r"(a+)+b$", says="-").fits("a" * 200_000)
     assert Rule(pattern="x", says="-").fits("\ud800x")  # half a surrogate pair
-    assert time.monotonic() - began < 5
+    assert time.process_time() - began < 5
 
 
 @pytest.mark.parametrize(

@@ -35,7 +35,6 @@ def parts_of(rows, seed=0, shares=SHARES):
 
 
 @given(ROWS, st.integers(-5, 5))
-@settings(deadline=None)
 def test_rows_that_share_a_key_are_in_one_part(rows: list[Row], seed: int) -> None:
     parts = parts_of(rows, seed)
     assert set(parts) <= set(range(len(SHARES)))
@@ -48,7 +47,6 @@ def test_rows_that_share_a_key_are_in_one_part(rows: list[Row], seed: int) -> No
 
 
 @given(ROWS, st.randoms(use_true_random=False))
-@settings(deadline=None)
 def test_the_order_of_rows_decides_nothing(rows: list[Row], random: Any) -> None:
     order = list(range(len(rows)))
     random.shuffle(order)
@@ -57,7 +55,6 @@ def test_the_order_of_rows_decides_nothing(rows: list[Row], random: Any) -> None
 
 
 @given(st.lists(st.tuples(st.integers(1, 9), st.integers(0, 3)), min_size=1, max_size=60))
-@settings(deadline=None)
 def test_shares_hold_within_one_group_in_each_difficulty(groups: list[tuple[int, int]]) -> None:
     rows = [
         (1000 * number + copy, 1000 * number + copy, number, difficulty)
@@ -81,7 +78,7 @@ def test_the_shares_of_all_rows_hold_however_small_the_strata_are(strata):
 
 
 @given(ROWS)
-@settings(max_examples=50, deadline=None)
+@settings(max_examples=50)
 def test_components_are_those_of_a_plain_search(rows: list[Row]) -> None:
     label = list(range(len(rows)))
     changed = True

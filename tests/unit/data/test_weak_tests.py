@@ -56,6 +56,7 @@ def test_the_only_test_is_never_added_to_a_prompt():
         ({"fn_name": "even", "inputs": [[2], [4]], "outputs": ["yes", "yes"]}, True),
     ],
 )
+@pytest.mark.compiler
 def test_a_constant_passes_weak_tests_without_a_reference(tests, is_weak):
     problem = problem_of({"tests": tests})
     verdicts = [

@@ -310,6 +310,7 @@ def test_all_that_is_asked_for_is_looked_at():
     assert names(both) == {"ray cluster", "ray job server"}
 
 
+@pytest.mark.compiler
 def test_findings_name_their_check():
     """The name that a check is known by, also where it fails, is that of what it finds."""
     settings = load_settings(None, {"model": "nowhere"})

@@ -33,6 +33,7 @@ def in_process(words, environment):
     return done.stdout
 
 
+@pytest.mark.compiler
 def test_the_driver_is_asked_as_ray_asks(tmp_path):
     words = (
         "from haloforge.runtime.driver import ask_driver; print(ask_driver())\n"
@@ -45,6 +46,7 @@ def test_the_driver_is_asked_as_ray_asks(tmp_path):
     assert lines == [repr(Driver("580.65.06", 13, (each, each))), "2", "80.0"]
 
 
+@pytest.mark.compiler
 def test_a_driver_that_cannot_be_asked(tmp_path):
     loaded = tmp_path / "version"
     loaded.write_text("NVRM version: NVIDIA UNIX x86_64 Kernel Module  535.129.03  Thu Oct 19\n")

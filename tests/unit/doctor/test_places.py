@@ -44,12 +44,14 @@ def test_a_missing_compiler_and_how_to_install_it(searched):
     assert judging.install("g++") == "Install what Debian calls g++."
 
 
+@pytest.mark.compiler
 def test_a_compiler_that_does_not_run(searched):
     program(searched[0], "rustc", "exit 1")
     found = judging.check_toolchain("rust", needed=True)
     assert found.status is Status.FAULT and "does not run" in found.found
 
 
+@pytest.mark.compiler
 def test_a_compiler_of_the_user_s_own_comes_after_the_system_s(searched):
     system, own = searched
     program(own, "rustc", "echo rustc 9.9.9")

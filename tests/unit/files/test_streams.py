@@ -131,7 +131,7 @@ objects = st.dictionaries(
 )
 
 
-@settings(deadline=None, max_examples=40)  # the machine may be busy
+@settings(max_examples=40)
 @given(
     st.lists(objects, max_size=5),
     st.sampled_from([None, 0, 3]),
@@ -149,7 +149,6 @@ def test_a_list_is_read_in_pieces_of_any_size(
     assert not any("\n" in text for text in found)
 
 
-@settings(deadline=None)
 @given(
     st.lists(st.tuples(st.text(), st.text())),
     st.sampled_from(",;\t"),

@@ -19,6 +19,7 @@ from haloforge.model.bases import (
 from haloforge.model.card import correct_card
 from haloforge.model.former import FORMER, FORMER_DIGEST
 from haloforge.runtime.default_model import policy_of_run
+from tests.support.builders.adapters import random_adapter
 
 RELEASED = (
     '{\n  "model_type": "llama",\n  "transformers_version": "5.23.0",\n  "vocab_size": 49152\n}\n'
@@ -97,3 +98,11 @@ def test_its_digest_outlives_a_new_transformers(tmp_path):
     assert files_digest(later) != files_digest(released)
     name_no_version(later)
     assert files_digest(later) == files_digest(released)
+
+
+def test_an_adapter_on_it_names_the_model_on_the_hub(tmp_path):
+    adapter = random_adapter(BUNDLED, tmp_path / "adapter", 0, rank=1)
+    config = json.loads((adapter / "adapter_config.json").read_text())
+    assert config["base_model_name_or_path"] == "HuggingFaceTB/SmolLM2-135M-Instruct"
+    assert config["revision"] == BUNDLED_REVISION
+    assert f"base_model: {BUNDLED_HUB_ID}" in (adapter / "README.md").read_text()

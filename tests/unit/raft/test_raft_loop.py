@@ -128,7 +128,7 @@ def test_the_newest_adapter_is_trained_anew_where_a_disk_has_spoilt_it(begun, ca
         run.go(cycles=2, eval_prompts="x.jsonl")
     first.write_text(whole)
     second.write_text(second.read_text()[:40])
-    (run.output / "cycle_2" / "eval").mkdir()  # of the policy that is gone
+    (run.output / "cycle_2" / "eval").mkdir(exist_ok=True)  # of the policy that is gone
     run.go(cycles=2, eval_prompts="x.jsonl")
     assert "it is archived as" in said(capsys)
     assert (run.output / "cycle_2_final.old-1").is_dir()

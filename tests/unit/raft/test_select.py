@@ -2,7 +2,6 @@
 
 import math
 import random
-from types import SimpleNamespace
 
 import pyarrow.parquet as pq
 import pytest
@@ -14,6 +13,7 @@ from haloforge.raft.select import select
 from haloforge.raft.training_set import TrainingSet
 from haloforge.train.objectives import OBJECTIVES, RAFT
 from haloforge.verify.settings import VerifySettings
+from tests.support.builders import raft_runs
 from tests.support.builders.raft_runs import Row, problem, selected, write_attempt, write_cycle
 
 
@@ -73,7 +73,7 @@ def test_each_rule_drops_what_the_rules_before_it_left(tmp_path):
     }
 
 
-def test_answers_that_tasks_read_lead_to_the_same_selection(tmp_path, monkeypatch):
+def test_verdicts_with_and_without_a_hash_lead_to_the_same_selection(tmp_path, monkeypatch):
     draw = random.Random(0)
     kinds = ["passed", "wrong_answer", "compile_error", "infra_error", "problem_error"]
     rows = [
@@ -85,25 +85,16 @@ def test_answers_that_tasks_read_lead_to_the_same_selection(tmp_path, monkeypatc
         for n in range(100)
     ]
     alone = selected(tmp_path / "alone", rows)
-    asked = []
+    problems, without_hash = [problem(name) for name in "abcd"], raft_runs.stored
 
-    def remote(answers_in):
-        def ask(*given):
-            asked.append(given)
-            return answers_in(*given)
+    def with_hash(row, cycle):
+        sample, verdict = without_hash(row, cycle)
+        [answer] = scan.answers_in(problems, VerifySettings(), [sample], [verdict["outcome"]])
+        known = {"program_hash": f"{answer.form:016x}", "trivial": answer.trivial} if answer else {}
+        return sample, verdict | known
 
-        return SimpleNamespace(remote=ask)
-
-    ray = SimpleNamespace(
-        is_initialized=lambda: True,
-        cluster_resources=lambda: {"CPU": 2.0},
-        remote=lambda **_: remote,
-        get=lambda answers: answers,
-    )
-    monkeypatch.setattr(scan, "ray", ray)
-    monkeypatch.setattr(scan, "_ALONE", 14)
+    monkeypatch.setattr(raft_runs, "stored", with_hash)
     together = selected(tmp_path / "together", rows)
-    assert len(asked) == 13
     assert together.path.read_bytes() == alone.path.read_bytes()
     assert together.summary() == alone.summary()
 

@@ -350,9 +350,9 @@ def test_a_shard_is_counted_once_for_all_reports(tmp_path, monkeypatch):
         found = vars(columns.count(Files(tmp_path), tmp_path))
         return found | {"tokens": found["tokens"].tolist()}
 
-    def noted(counts, place, samples, verdicts):
+    def noted(counts, place, shard):
         counted.append(place)
-        count_shard(counts, place, samples, verdicts)
+        count_shard(counts, place, shard)
 
     monkeypatch.setattr(columns, "_count_shard", noted)
     assert counts() == counts() and counted == [0, 1, 2, 3]

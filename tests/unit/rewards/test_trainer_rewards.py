@@ -13,6 +13,7 @@ from haloforge.rewards import rows
 from haloforge.rewards.trl import code_reward, pass_reward
 from haloforge.rewards.verl import compute_score, pass_score
 
+pytestmark = pytest.mark.compiler
 SUM, ZERO = "print(sum(map(int, input().split())))", "print(0)"
 ADD, SUBTRACT = "def add(a, b):\n    return a + b", "def add(a, b):\n    return a - b"
 STDIO = {"inputs": ["1 2"], "outputs": ["3"]}
@@ -76,7 +77,8 @@ def test_rows_without_tests_warn_once_and_reward_no_empty_program(monkeypatch):
         assert rewards(code_reward, codes, expected="3", answer=ADD) == [0.5, 0, 0]
         assert rewards(pass_reward, codes) == [1, 0, 0]
         assert compute_score("", ADD, "") == {"score": 0.5, "acc": 0}
-    assert ["a row has no tests" in str(each.message) for each in caught] == [True]
+    ours = [each for each in caught if each.category is UserWarning]  # not the collector's
+    assert ["a row has no tests" in str(each.message) for each in ours] == [True]
 
 
 @pytest.mark.parametrize(

@@ -135,6 +135,7 @@ def curl(*arguments):
     return json.loads(subprocess.run(words, capture_output=True, check=True, timeout=20).stdout)
 
 
+@pytest.mark.compiler
 def test_a_model_is_listed_as_clients_want_it(client):
     [model] = client.models.list().data
     assert model == client.models.retrieve("tiny")
@@ -214,6 +215,7 @@ def judged(client, tests, **asked):
     return choice.message.content, answer.verified
 
 
+@pytest.mark.compiler
 def test_the_first_answer_that_passes_the_tests_is_returned(client, engine, monkeypatch):
     monkeypatch.setattr(engine, "written", ["I cannot.", WRONG, RIGHT, RIGHT, "not drawn"])
     answer, about = judged(client, SUM)
@@ -222,6 +224,7 @@ def test_the_first_answer_that_passes_the_tests_is_returned(client, engine, monk
     assert engine.written == ["not drawn"]
 
 
+@pytest.mark.compiler
 def test_where_none_passes_the_best_is_returned_and_it_is_said(client, engine, monkeypatch):
     monkeypatch.setattr(engine, "written", ["I cannot.", "```python\nprint(\n```", WRONG, "No."])
     answer, about = judged(client, SUM)
@@ -232,6 +235,7 @@ def test_where_none_passes_the_best_is_returned_and_it_is_said(client, engine, m
     assert judged(client, SUM, temperature=0)[1]["drawn"] == 1, "another would be the same"
 
 
+@pytest.mark.compiler
 def test_tests_that_cannot_be_judged_are_refused_before_an_answer(client, engine, monkeypatch):
     monkeypatch.setattr(engine, "written", ["not drawn"])
 

@@ -52,6 +52,7 @@ def verdict_on(judge, fault):
 
 
 @pytest.mark.parametrize("judge", TESTED)
+@pytest.mark.compiler
 def test_no_feedback_holds_a_hidden_test(judge):
     said = ""
     for fault in CALLED:
@@ -61,6 +62,7 @@ def test_no_feedback_holds_a_hidden_test(judge):
     assert SECRET in said, "the verdicts themselves hold it"
 
 
+@pytest.mark.compiler
 def test_a_compiler_is_quoted_where_it_saw_the_answer_alone():
     for judge in TESTED:
         asked, verdict = verdict_on(judge, "open")
@@ -70,6 +72,7 @@ def test_a_compiler_is_quoted_where_it_saw_the_answer_alone():
         assert "```" not in feedback(asked, verdict, own=True, most=8000)
 
 
+@pytest.mark.compiler
 def test_a_compiler_quotes_the_line_that_it_is_about():
     code = "#include <iostream>\nint main() {\n\treturn c;\n}"
     verdict = verify_answer({"language": "cpp"}, f"```cpp\n{code}\n```")
@@ -77,6 +80,7 @@ def test_a_compiler_quotes_the_line_that_it_is_about():
     assert "\n    3 |  return c;\n      |         ^\n" in verdict["diagnostics"]
 
 
+@pytest.mark.compiler
 def test_the_first_failing_test_is_shown_if_it_is_public():
     fields = {"judge": "stdio", **TESTED["stdio"]}
     asked = Problem(problem_id="p", prompt="?", **fields)

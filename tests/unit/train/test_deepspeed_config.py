@@ -6,7 +6,8 @@ import pytest
 
 from haloforge.config import load_settings
 from haloforge.errors import InputError
-from haloforge.train.deepspeed_config import adamw_options, deepspeed_config, read_deepspeed
+from haloforge.train.deepspeed_config import deepspeed_config
+from haloforge.train.deepspeed_json import adamw_options, read_deepspeed
 from haloforge.train.settings import TrainSettings
 
 

@@ -38,6 +38,7 @@ class Samples:
     """Four answers of random tokens behind prompts of random length, with their advantages."""
 
     def __init__(self):
+        torch.manual_seed(0)  # for the noise that tests add
         random = np.random.default_rng(0)
         self.num_trained, prompts = np.array([5, 17, 9, 30]), np.array([6, 3, 11, 4])
         self.length = self.num_trained + prompts

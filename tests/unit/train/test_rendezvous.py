@@ -11,7 +11,7 @@ def test_the_store_of_loopback_is_a_file(tmp_path, monkeypatch):
     asked = []
     monkeypatch.setattr(module, "TCPStore", lambda *where, **options: asked.append(where))
     node = SimpleNamespace(get_session_dir_path=lambda: str(tmp_path))
-    monkeypatch.setattr(rendezvous.worker, "_global_node", node)
+    monkeypatch.setattr(rendezvous, "node", lambda: node)
     rendezvous._meet_in_a_file("meeting")
 
     first, second = (module.TCPStore("127.0.0.1", 1234, world_size=2) for _ in range(2))

@@ -10,7 +10,7 @@ from typing import Any
 
 import numpy as np
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from haloforge.verify.function.client import Client, SolutionLost
@@ -112,7 +112,6 @@ plain = st.recursive(
 )
 
 
-@settings(deadline=None)  # the machine may be busy
 @given(plain)
 def test_plain_data_comes_back_the_same(value: Any) -> None:
     assert shape(crossed(value)) == shape(value)

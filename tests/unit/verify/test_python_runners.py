@@ -7,6 +7,7 @@ from haloforge.verify.given import given_helpers
 from tests.support.builders.generated_tests import PYTHON_PARTS, generated
 from tests.support.judging import passes, verify
 
+pytestmark = pytest.mark.compiler
 RIGHT, WRONG = "def size(n):\n    return abs(n)", "def size(n):\n    return n"
 FIRST = "def test_first():\n    assert size(1) == 1\n"
 NEVER_FAIL = {"skip", "xfail", "skipped case", "skipped class", "expected failure"}

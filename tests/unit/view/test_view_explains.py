@@ -101,6 +101,7 @@ def test_problems_are_compared_from_the_base_to_the_last_model(tmp_path):
         ("[10**9999, object()] + [0] * 99", "[..., ..., 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, ...]"),
     ],
 )
+@pytest.mark.compiler
 def test_a_failed_assert_shows_what_was_returned(result, shown):
     verdict = haloforge.verify(f"def add(a, b): return {result}", test_code="assert add(1, 2) == 3")
     assert verdict.diagnostics.endswith(f"assert add(1, 2) == 3); the last call returned {shown}")

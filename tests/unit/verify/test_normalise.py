@@ -6,8 +6,8 @@ import tokenize
 
 import pytest
 
-from haloforge.tasks.normalise import normalise
 from haloforge.tasks.problems import starter_problems
+from haloforge.verify.normalise import normalise
 
 SAME = [
     ("cpp", "int main(){return 0;}", "int main() // hi\n{\n\treturn /* no */ 0 ;\n}\n"),

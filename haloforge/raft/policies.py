@@ -1,0 +1,60 @@
+"""The policies of a run's cycles, whose older adapters may have been deleted."""
+
+from functools import lru_cache
+
+from haloforge.console.progress import Report
+from haloforge.errors import InputError
+from haloforge.model.adapter import read_info
+from haloforge.model.policy import Policy, resolve_policy
+from haloforge.store.layout import RunFolder
+from haloforge.store.outputs import archive
+from haloforge.store.shards import sampled_by
+
+
+class Policies:
+    """`newest` is the last cycle that had an adapter when the run was started or resumed."""
+
+    def __init__(self, run: RunFolder, start: Policy) -> None:
+        self._run, self._start = run, start
+        self._resolve = lru_cache(3)(resolve_policy)  # it reads all weights
+        self.newest = max((cycle.number for cycle in run.trained()), default=0)
+
+    def was_deleted(self, number: int) -> bool:
+        """Whether the run went on from this cycle, and only its record is left."""
+        cycle = self._run.cycle(number)
+        return number < self.newest and not cycle.adapter.is_dir() and cycle.recorded.is_dir()
+
+    def of(self, number: int) -> Policy:
+        """The policy that a cycle trained. Raises InputError if it was deleted."""
+        adapter = self._run.cycle(number).adapter
+        if number and not adapter.is_dir():
+            raise InputError(f"{adapter} was deleted, but this command needs it: put it back")
+        return self._resolve(str(adapter)) if number else self._start
+
+    def sampler(self, number: int) -> Policy:
+        """The policy that samples for a cycle. Samples that were begun ahead are continued by the
+        same policy, also without `raft.overlap`."""
+        latest, begun = self.of(number - 1), sampled_by(self._run.cycle(number).samples)
+        if number == 1 or begun in (None, latest.digest):
+            return latest
+        return before if (before := self.of(number - 2)).digest == begun else latest
+
+    def archive_if_corrupt(self, number: int, report: Report) -> None:
+        """Archives the newest adapter if its `haloforge.json` is corrupt, so that it is trained
+        again. An earlier one stays an error, as later samples or adapters were made from it."""
+        if number != self.newest:
+            return
+        cycle, later = self._run.cycle(number), sampled_by(self._run.cycle(number + 1).samples)
+        try:
+            read_info(cycle.adapter)
+        except InputError as error:
+            if later not in (None, self.of(number - 1).digest):
+                return
+            archived = archive(cycle.adapter)
+            # What that policy made: its score, and samples that raft.overlap drew ahead.
+            for made in (cycle.evaluation, self._run.cycle(number + 2).samples):
+                if made.exists():
+                    archive(made)
+            report.say(
+                f"raft cycle {number}: {error}; it is archived as {archived}, and trained again"
+            )

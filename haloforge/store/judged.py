@@ -1,0 +1,39 @@
+"""Reads samples together with their verdicts, and says which of them solve their problem."""
+
+from collections.abc import Collection, Sequence
+from pathlib import Path
+
+import pyarrow as pa
+
+from haloforge.errors import InfraError
+from haloforge.schema import SAMPLE_SCHEMA, Outcome
+from haloforge.store.layout import VERDICTS
+from haloforge.store.reader import read_table
+
+RIGHT = (Outcome.PASSED, Outcome.COMPILED, Outcome.COMPILED_WITH_WARNINGS)
+"""The outcomes of a program in which no check found a fault."""
+
+
+def is_solved(outcome: str, trivial: bool | None = False, tested: bool = False) -> bool:
+    """Whether a program passed its tests or, unless its problem is `tested`, compiled and is not
+    trivial."""
+    return outcome == Outcome.PASSED or (outcome in RIGHT and not (tested or trivial))
+
+
+def verdicts_of(shard: Path) -> Path:
+    """The file with the verdicts of a shard of samples."""
+    return shard.parents[1] / VERDICTS / shard.name
+
+
+def read_joined(shard: Path, columns: Sequence[str], coded: Collection[str] = ()) -> pa.Table:
+    """These columns of a shard's samples and of their verdicts, as one table. Raises as
+    `read_table` does, and InfraError if the two files differ in length."""
+    own = [name for name in columns if name in SAMPLE_SCHEMA.names]
+    others = [name for name in columns if name not in own]
+    table = read_table(verdicts_of(shard), others, [name for name in coded if name in others])
+    samples = read_table(shard, own, [name for name in coded if name in own])
+    if samples.num_rows != table.num_rows:
+        raise InfraError(f"{shard}: has not as many rows as {verdicts_of(shard)}")
+    for name in own:
+        table = table.append_column(name, samples[name])
+    return table

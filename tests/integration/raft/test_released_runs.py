@@ -1,0 +1,72 @@
+"""Runs that the releases stored resume, with real engines, verifiers and trainers."""
+
+import json
+import shutil
+from dataclasses import replace
+
+import pytest
+
+from haloforge.raft import rollouts
+from haloforge.store.layout import STATISTICS, RunFolder
+from tests.support.builders.toy import digests
+from tests.support.releases import RUNS, raft_command, restore
+from tests.support.runs import sample_ids
+
+pytestmark = [pytest.mark.ray, pytest.mark.compiler, pytest.mark.usefixtures("local_ray")]
+
+
+def resume(here, run, command):
+    """Runs `command`, which must keep all that was there; returns the records of the cycles."""
+    before = digests(run)
+    done = here(*command)
+    assert done.returncode == 0, done.stderr
+    assert before.items() <= digests(run).items()
+    assert set(sample_ids(run).values()) == {1}
+    return json.loads((run / STATISTICS).read_text())
+
+
+def test_a_run_of_the_first_release_resumes(tmp_path, here, monkeypatch):
+    real = rollouts.draw_and_judge
+
+    def greedily(session, draw):  # its model is random, and may write nothing to train on
+        greedy = draw.sampling.model_copy(update={"temperature": 0.0})
+        return real(session, replace(draw, sampling=greedy))
+
+    monkeypatch.setattr(rollouts, "draw_and_judge", greedily)
+    folder = restore("445cfa7", tmp_path)
+    command = ["raft", "train", "--model", folder / "base", "--output", folder / "raft"]
+    command += ["--prompts", folder / "problems.jsonl", "--cycles", 2, "--samples-per-prompt", 2]
+    for setting in (
+        *("rollout.engine=transformers", "rollout.dtype=float32"),
+        *("rollout.max_tokens=64", "rollout.max_model_len=512", "train.epochs=1"),
+        *("train.lora.rank=1", "train.lora.target_modules=[q_proj]"),
+    ):
+        command += ["--set", setting]
+    records = resume(here, folder / "raft", command)
+    assert [record["selection"]["samples"] for record in records] == [4, 4]
+    assert (folder / "raft" / "cycle_2_final" / "adapter_model.safetensors").exists()
+
+
+@pytest.mark.parametrize("name", RUNS)
+def test_a_run_of_the_second_release_resumes(tmp_path, here, name):
+    run = restore("68552e3f", tmp_path) / name
+    [released] = json.loads((run / STATISTICS).read_text())
+    first, second = resume(here, run, raft_command(tmp_path, name, 2))
+    for field in ("policy", "selection", "training", "rounds", "held_out"):
+        assert first[field] == released[field]
+    assert second["training"]["steps"] > 0
+    assert (
+        second["policy"] == json.loads((run / "cycle_2_final/haloforge.json").read_text())["parent"]
+    )
+    assert second["selection"]["outcomes"].keys() == {"passed", "wrong_answer"}
+    if name == "rounds":  # the hashes in new verdicts are those that the release computed
+        assert second["selection"]["earlier"]["duplicate_of_earlier"] > 0
+    if name == "repairs":
+        assert second["selection"]["repairs"] > 0
+    if name == "stopped":
+        assert second["selection"]["samples"] == 32
+    if name == "grpo":
+        shutil.rmtree(RunFolder(run).cycle(1).adapter)
+        records = resume(here, run, raft_command(tmp_path, name, 3))
+        assert [each["held_out"] for each in records[:2]] == [first["held_out"], second["held_out"]]
+        assert [cycle.number for cycle in RunFolder(run).trained()] == [2, 3]
