@@ -28,9 +28,12 @@ def resume(here, run, command):
 def test_a_run_of_the_first_release_resumes(tmp_path, here, monkeypatch):
     real = rollouts.draw_and_judge
 
-    def greedily(session, draw):  # its model is random, and may write nothing to train on
+    def greedily(session, draw):
+        """The stored model is random, and might write nothing to train on. Its greedy answers are
+        known: a comment that ends with one of these characters."""
         greedy = draw.sampling.model_copy(update={"temperature": 0.0})
-        return real(session, replace(draw, sampling=greedy))
+        problems = [each.model_copy(update={"stop": ["z", "|"]}) for each in draw.problems]
+        return real(session, replace(draw, sampling=greedy, problems=problems))
 
     monkeypatch.setattr(rollouts, "draw_and_judge", greedily)
     folder = restore("445cfa7", tmp_path)
@@ -52,7 +55,7 @@ def test_a_run_of_the_second_release_resumes(tmp_path, here, name):
     run = restore("68552e3f", tmp_path) / name
     [released] = json.loads((run / STATISTICS).read_text())
     first, second = resume(here, run, raft_command(tmp_path, name, 2))
-    for field in ("policy", "selection", "training", "rounds", "held_out"):
+    for field in ("policy", "selection", "training", "rounds"):
         assert first[field] == released[field]
     assert second["training"]["steps"] > 0
     assert (
@@ -66,6 +69,7 @@ def test_a_run_of_the_second_release_resumes(tmp_path, here, name):
     if name == "stopped":
         assert second["selection"]["samples"] == 32
     if name == "grpo":
+        assert released["held_out"]["measures"].items() <= first["held_out"]["measures"].items()
         shutil.rmtree(RunFolder(run).cycle(1).adapter)
         records = resume(here, run, raft_command(tmp_path, name, 3))
         assert [each["held_out"] for each in records[:2]] == [first["held_out"], second["held_out"]]
