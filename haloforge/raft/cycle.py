@@ -85,11 +85,8 @@ def raft(session: Session, policy: Policy, output: Path, fresh: bool = False) ->
             clock = StageTimer(run.samples(cycle) / SECONDS, partial(_phase, session, cycle))
             policies.archive_if_corrupt(cycle, session.report)
             if not is_trained(run.adapter(cycle)):
-                policy, sampler, plan = (
-                    policies.of(cycle - 1),
-                    policies.sampler(cycle),
-                    run.plan(cycle),
-                )
+                policy, sampler = policies.of(cycle - 1), policies.sampler(cycle)
+                plan = run.plan(cycle)
                 clock.time("sample_and_verify", partial(run.sample, sampler, cycle, plan))
                 run.note_first_token(sampler, began, clock)
                 selection = clock.time("select", partial(run.keep_best, sampler, cycle))

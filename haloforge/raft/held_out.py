@@ -61,9 +61,6 @@ class HeldOut:
         cycle = self.best.cycle
         model = CycleFolder(self._run, cycle).adapter.name if cycle else None
         best = self._run / BEST
-        if model and not (self._run / model).is_dir():
-            deleted = f"the adapter of cycle {cycle}, which is the best, was deleted"
-            self._session.report.warn(f"raft: warning: {deleted}")
         if model and (self._run / model).is_dir():  # replaced atomically
             partial = best.with_name(f"{BEST}.{os.getpid()}.tmp")
             partial.unlink(missing_ok=True)
@@ -71,6 +68,8 @@ class HeldOut:
             partial.replace(best)
         else:
             best.unlink(missing_ok=True)
+            if model:
+                self._session.report.warn(f"raft: warning: the best adapter, {model}, was deleted")
         mean = round(self.best.estimate.mean, 4)
         record = {"cycle": cycle, "model": model, self.best.measure: mean}
         write_atomic(self._run / BEST_RECORD, json.dumps(record, indent=2) + "\n")

@@ -15,9 +15,8 @@ class Policies:
     """`newest` is the last cycle that had an adapter when the run was started or resumed."""
 
     def __init__(self, run: RunFolder, start: Policy) -> None:
-        self._run, self._start = run, start
+        self._run, self._start, self.newest = run, start, run.newest()
         self._resolve = lru_cache(3)(resolve_policy)  # it reads all weights
-        self.newest = max((cycle.number for cycle in run.trained()), default=0)
 
     def was_deleted(self, number: int) -> bool:
         """Whether the run went on from this cycle, and only its record is left."""
@@ -50,11 +49,9 @@ class Policies:
         except InputError as error:
             if later not in (None, self.of(number - 1).digest):
                 return
-            archived = archive(cycle.adapter)
+            old = archive(cycle.adapter)
             # What that policy made: its score, and samples that raft.overlap drew ahead.
-            for made in (cycle.evaluation, self._run.cycle(number + 2).samples):
+            for made in (cycle.record, cycle.evaluation, self._run.cycle(number + 2).samples):
                 if made.exists():
                     archive(made)
-            report.say(
-                f"raft cycle {number}: {error}; it is archived as {archived}, and trained again"
-            )
+            report.say(f"raft cycle {number}: {error}; it is archived as {old}, and trained again")

@@ -27,7 +27,7 @@ def keep_record(cycle: CycleFolder) -> None:
     for name in (METRICS, INFO_FILE):  # the record counts once it has the second
         source, copy = cycle.adapter / name, cycle.record / name
         if source.is_file() and not (copy.is_file() and copy.read_bytes() == source.read_bytes()):
-            write_atomic(copy, source.read_text())
+            write_atomic(copy, source.read_text(errors="replace"))
 
 
 def write_statistics(run: Path, cycles: int, scores: Sequence[Score]) -> None:

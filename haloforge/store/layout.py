@@ -102,6 +102,10 @@ class RunFolder(NamedTuple):
         """The cycles whose adapter is there, in order."""
         return [cycle for cycle in self.cycles() if cycle.adapter.is_dir()]
 
+    def newest(self) -> int:
+        """The last cycle whose adapter is there; 0 if there is none."""
+        return max((cycle.number for cycle in self.trained()), default=0)
+
 
 def cycle_of(path: Path) -> CycleFolder | None:
     """The cycle that has `path` as its folder of samples, its adapter or its training's folder."""

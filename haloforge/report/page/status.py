@@ -73,9 +73,10 @@ def _next_of_raft(
     scored = bool(raft.get("eval_prompts"))
     if scored and not (folder / layout.START_EVAL / RESULTS).is_file():
         return "RAFT, the score of its start"
+    newest = layout.RunFolder(folder).newest()
     for place, cycle in enumerate(cycles):
         own, name = CycleFolder(folder, cycle.number), f"RAFT cycle {cycle.number}"
-        if not own.recorded.is_dir():
+        if cycle.number > newest or not own.recorded.is_dir():
             if raft.get("overlap") and _ended_early(raft.get("patience"), cycles[:place], start):
                 return None  # its samples were drawn ahead
             return f"{name}, {_step(own, cycle)}"

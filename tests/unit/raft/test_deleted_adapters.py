@@ -58,6 +58,7 @@ def test_a_run_of_a_release_gets_its_records_when_it_is_resumed(run):
 def test_the_newest_adapter_is_trained_again_and_so_is_its_record(run):
     run.go(cycles=2)
     delete(run, 2)
+    assert gather(run.output).status.where == "RAFT cycle 2, to be trained"
     cycle = CycleFolder(run.output, 2)
     (cycle.record / "haloforge.json").write_text("of the earlier training")
     run.go(cycles=2)
@@ -83,10 +84,10 @@ def test_samples_that_were_begun_ahead_are_not_continued_by_another_policy(run):
         run.go(cycles=3, overlap=True)
 
 
-def test_a_deleted_best_adapter_is_said(run, capsys):
+def test_a_deleted_best_adapter_gets_a_warning(run, capsys):
     run.go(cycles=5, **SCORED)
     delete(run, 4)
     run.go(cycles=5, **SCORED)
     said = " ".join(capsys.readouterr().err.split())
-    assert "warning: the adapter of cycle 4, which is the best, was deleted" in said
+    assert "warning: the best adapter, cycle_4_final, was deleted" in said
     assert run.best is None
