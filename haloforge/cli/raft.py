@@ -25,6 +25,11 @@ def raft_group() -> None:
 @setting("verify.verifier", "Toolchain that judges.  [default: auto]")
 @setting("raft.objective", "What it trains for.  [default: raft]")
 @setting("raft.cycles", "[default: 5]", int)
+@setting(
+    "raft.problems_per_cycle",
+    "Problems in each cycle, which then makes one optimizer step.  [default: all, many steps]",
+    int,
+)
 @setting("raft.samples_per_prompt", "[default: 8]", int)
 @setting(
     "raft.reward_threshold",
@@ -59,7 +64,7 @@ def train(fresh: bool, dry_run: bool, as_json: bool, **options: Any) -> None:
         "prompts": chosen.prompts,
         "problems": problems,
         "cycles": chosen.cycles,
-        "samples": problems * chosen.samples_per_prompt * chosen.cycles,
+        "samples": chosen.problems_in_cycle(problems) * chosen.samples_per_prompt * chosen.cycles,
         "output": chosen.output,
     }
     if dry_run:

@@ -9,6 +9,7 @@ from haloforge.rollout.budget import read_budget
 from haloforge.schema import Section
 from haloforge.train.objectives import find_objective
 
+_OF_LONG_CYCLES = ("train_on", "learning_rate_decay", "min_learning_rate")
 _Share = Annotated[float, Field(ge=0, le=1)]
 
 
@@ -71,7 +72,8 @@ class RaftSettings(Section):
     max_train_samples: int | None = Field(None, ge=1)
     """Most answers to train on in a cycle, the best first."""
     min_samples: int = Field(1, ge=1)
-    """With fewer answers to train on the run stops."""
+    """With fewer samples to train on the run stops or, with `problems_per_cycle`, skips the
+    cycle."""
     train_on: Literal["cycle", "all"] = "cycle"
     """`all` also trains on what earlier cycles chose."""
     curriculum: Literal["none", "historical"] = "none"
@@ -79,7 +81,8 @@ class RaftSettings(Section):
     curriculum_bounds: tuple[_Share, _Share] = (0.1, 0.9)
     """Pass rates between which problems are sampled, both inclusive."""
     curriculum_rest: int = Field(2, ge=0)
-    """Cycles for which a problem rests before it is measured again."""
+    """Cycles for which a problem rests before it is measured again; epochs with
+    `problems_per_cycle`."""
     history: str | None = None
     """The `pass_rates.jsonl` of an earlier run, or its folder."""
     temperature: float | None = Field(None, ge=0)
@@ -102,6 +105,29 @@ class RaftSettings(Section):
     patience: int | None = Field(None, ge=1)
     """Stop after so many cycles without a sure gain on `eval_prompts`: the 95% interval of the
     difference, paired by problem, is above 0."""
+    problems_per_cycle: int | None = Field(None, ge=1)
+    """Number of problems in each cycle, taken in turn from shuffled epochs. The cycles then share
+    one optimizer and one learning-rate schedule. None uses all problems in every cycle."""
+    steps_per_cycle: int = Field(1, ge=1)
+    """Optimizer steps in each pass over a cycle's samples, with `problems_per_cycle`. The samples
+    of a problem are always in one step."""
+    eval_every: int = Field(1, ge=1)
+    """Number of cycles between two scores on `eval_prompts`. The last cycle is always scored."""
+    keep_adapters: int | None = Field(None, ge=2)
+    """Keep this many of the newest adapters, and the best one. None keeps all."""
+
+    def problems_in_cycle(self, problems: int) -> int:
+        """How many of this many problems a cycle takes."""
+        return min(problems, self.problems_per_cycle or problems)
+
+    def scores(self, cycle: int) -> bool:
+        """Whether `cycle` is due to be scored on held-out problems; the start, cycle 0, is."""
+        return cycle % self.eval_every == 0 or cycle == self.cycles
+
+    @property
+    def passes(self) -> float | None:
+        """Passes over a cycle's samples; None if `train.epochs` decides."""
+        return self.epochs or (1 if self.problems_per_cycle else None)
 
     def learning_rate_of(self, cycle: int, first: float) -> float:
         """The learning rate of `cycle`, which counts from 1, where that of cycle 1 is `first`."""
@@ -121,6 +147,15 @@ class RaftSettings(Section):
                     raise InputError(f"raft.{name} needs raft.curriculum=historical")
         if self.patience is not None and self.eval_prompts is None:
             raise InputError("raft.patience needs raft.eval_prompts: it goes by their score")
+        if self.eval_every > 1 and self.eval_prompts is None:
+            raise InputError("raft.eval_every needs raft.eval_prompts")
+        if self.steps_per_cycle > (self.problems_per_cycle or 1):
+            raise InputError(
+                "raft.steps_per_cycle needs a raft.problems_per_cycle at least as large"
+            )
+        for name in _OF_LONG_CYCLES if self.problems_per_cycle else ():
+            if getattr(self, name) != type(self).model_fields[name].default:
+                raise InputError(f"raft.{name} cannot be used with raft.problems_per_cycle")
         if self.adaptive and self.samples_per_prompt < 3:
             raise InputError("raft.adaptive needs raft.samples_per_prompt of 3 or more")
         if self.budget is not None:

@@ -156,19 +156,21 @@ def stages_of(
         return Stage(name, times, samples, generated, trained, *hours)
 
     scored = len(read_source(raft.eval_prompts, settings)) if raft.eval_prompts else 0
-    held_out = stage("held-out score", raft.cycles + 1, scored * raft.eval_samples)
+    scores = ceil(raft.cycles / raft.eval_every) + 1
+    held_out = stage("held-out score", scores, scored * raft.eval_samples)
     return [
         stage("benchmark", 3 if rows else 2, measured),
         *([held_out] if scored else []),
         *([stage("SFT", 1, learned=rows * (tuned.epochs or epochs))] if rows else []),
-        stage("RAFT cycle", raft.cycles, samples, learned=kept * (raft.epochs or epochs)),
+        stage("RAFT cycle", raft.cycles, samples, learned=kept * (raft.passes or epochs)),
     ]
 
 
 def cycle_samples(settings: Settings) -> int:
     """Samples of a RAFT cycle where every attempt is needed."""
     problems = choose_problems(settings.raft, settings.language).problems
-    return len(problems) * settings.raft.samples_per_prompt * settings.raft.attempts
+    raft = settings.raft
+    return raft.problems_in_cycle(len(problems)) * raft.samples_per_prompt * raft.attempts
 
 
 def _hours(work: float, rate: float | None, workers: float) -> float | None:

@@ -201,6 +201,9 @@ def disk(seats: Seats, shape: Shape, settings: Settings, samples: int, tokens: f
         items["merged copy, for a while"] = size * 2.0
     # Master weights and two moments in fp32; of the newest, the best, and the one being written.
     items["checkpoints"] = (train.save_total_limit + 2) * trained * 12.0
-    items["policies of all cycles"] = (cycles + 1) * trained * 4.0
+    kept = min(cycles, (settings.raft.keep_adapters or cycles) + 1)  # with the best
+    items["policies of all cycles"] = (kept + 1) * trained * 4.0
+    if settings.raft.problems_per_cycle:  # two are kept while a third is written
+        items["optimizer states"] = 3 * trained * 8.0
     items["samples of all cycles"] = cycles * samples * (_ROW_BYTES + _TOKEN_BYTES * tokens)
     return items

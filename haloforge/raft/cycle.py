@@ -7,16 +7,18 @@ from dataclasses import asdict, dataclass
 from functools import partial
 from itertools import islice
 from pathlib import Path
+from typing import Any
 
 import ray
 from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
-from haloforge.config import RAFT_LEARNING_RATE, Settings, save_settings
+from haloforge.config import save_settings
 from haloforge.config.raft import RaftSettings
-from haloforge.errors import InputError
+from haloforge.errors import HaloforgeError
 from haloforge.model.adapter import INFO_FILE, read_info
 from haloforge.model.policy import Policy
 from haloforge.raft import difficulty
+from haloforge.raft.derived import as_begun, raft_objective, raft_sampling, raft_training
 from haloforge.raft.difficulty import Plan
 from haloforge.raft.health import FEW_STEPS, Health, warnings
 from haloforge.raft.held_out import HeldOut
@@ -24,25 +26,24 @@ from haloforge.raft.policies import Policies
 from haloforge.raft.rollouts import Rollouts
 from haloforge.raft.rounds import sizes
 from haloforge.raft.select import Selection, select
-from haloforge.raft.statistics import keep_record, write_statistics
+from haloforge.raft.statistics import keep_record, record_skipped, write_statistics
 from haloforge.raft.training_set import TrainingSet
 from haloforge.rollout.pool import call
-from haloforge.rollout.settings import Sampling, sampling_of
 from haloforge.runtime.sampling import left_of
 from haloforge.runtime.session import Session
 from haloforge.runtime.update import check_trainable, is_trained, update_policy
 from haloforge.schema import Problem, digest
 from haloforge.store.clock import StageTimer
-from haloforge.store.layout import DROPPED, SECONDS, CycleFolder, RunFolder
+from haloforge.store.layout import DROPPED, OPTIMIZER, SECONDS, CycleFolder, RunFolder
 from haloforge.store.problems_table import write_problems
 from haloforge.store.remote import saved
-from haloforge.store.run import FIRST_DEFAULTS, Identity, identity_of, open_run, stored_identity
+from haloforge.store.run import Identity, identity_of, open_run
 from haloforge.store.shards import sampled_by
 from haloforge.tasks.keys import question_of
 from haloforge.tasks.problems import begun_with, choose_problems, prompts_digest
 from haloforge.tasks.visible import visible_warning
-from haloforge.train.objectives import Objective, contents_of, find_objective
-from haloforge.train.plan import StepPlan
+from haloforge.train.objectives import Objective, contents_of
+from haloforge.train.plan import StepPlan, learning_rate, warmup_steps
 from haloforge.train.settings import NOT_LEARNED, TrainSettings
 
 # In a run's identity even at their defaults, as the first release had them.
@@ -52,7 +53,7 @@ _NO_IDENTITY = {
     *("limit", "difficulty", "exclude", "prompts", "checkpoint", "history"),
     *("temperature", "epochs", "learning_rate", "objective"),
     *("output", "cycles", "min_samples", "eval_prompts", "eval_samples", "patience", "budget"),
-    "overlap",
+    *("overlap", "eval_every", "keep_adapters"),
 }
 
 
@@ -82,30 +83,32 @@ def raft(session: Session, policy: Policy, output: Path, fresh: bool = False) ->
                 held_out.score(None, cycle)
                 session.report.reused()
                 continue
-            clock = StageTimer(run.samples(cycle) / SECONDS, partial(_phase, session, cycle))
+            folder = CycleFolder(output, cycle)
+            clock = StageTimer(folder.samples / SECONDS, partial(_phase, session, cycle))
             policies.archive_if_corrupt(cycle, session.report)
-            if not is_trained(run.adapter(cycle)):
-                policy, sampler = policies.of(cycle - 1), policies.sampler(cycle)
-                plan = run.plan(cycle)
-                clock.time("sample_and_verify", partial(run.sample, sampler, cycle, plan))
-                run.note_first_token(sampler, began, clock)
-                selection = clock.time("select", partial(run.keep_best, sampler, cycle))
-                with run.ahead(policy, cycle + 1):
-                    clock.time("train", partial(run.train, policy, plan, selection, cycle, sampler))
-            else:
+            if folder.is_skipped or is_trained(folder.adapter):
                 session.report.reused()
+            else:
+                run.learn(policies, cycle, clock, began)
             policy = policies.of(cycle)
-            keep_record(CycleFolder(output, cycle))
+            keep_record(folder)
             clock.time("evaluate", partial(held_out.score, policy, cycle))
-            if cycle >= policies.newest:  # else both are already ahead of this cycle
+            if cycle >= policies.newest:  # else these are already ahead of this cycle
                 held_out.link_best()
                 write_statistics(run.output, cycle, held_out.scores)
+                best = held_out.best.cycle if held_out.scores else 0
+                policies.delete_older(chosen.keep_adapters, best)
             session.observer.ended(f"cycle {cycle}")
             # A run that went on from here has begun its next cycle, whatever the rule was then.
             # Samples that were drawn ahead, by the policy before, tell nothing of that.
             drawn = sampled_by(run.samples(cycle + 1)) == policy.digest
             if not drawn and cycle >= policies.newest and held_out.stops(cycle):
                 break
+        if not CycleFolder(output, cycle).last_trained().number:
+            raise HaloforgeError(
+                f"raft: none of {cycle} cycles had anything to learn from: raise raft.cycles, or "
+                "name another --output and raise raft.samples_per_prompt or run sft first"
+            )
         return policies.of(cycle)
 
 
@@ -123,8 +126,21 @@ class _Run(Rollouts):
     training: TrainSettings
     objective: Objective
 
-    def adapter(self, cycle: int) -> Path:
-        return CycleFolder(self.output, cycle).adapter
+    def learn(self, policies: Policies, cycle: int, clock: StageTimer, began: float) -> None:
+        """Samples, selects and trains, or skips the cycle if it has nothing to learn from."""
+        policy, sampler, plan = policies.of(cycle - 1), policies.sampler(cycle), self.plan(cycle)
+        clock.time("sample_and_verify", partial(self.sample, sampler, cycle, plan))
+        self.note_first_token(sampler, began, clock)
+        selection = clock.time("select", partial(self.keep_best, sampler, cycle))
+        if selection.rows < self.rules.min_samples:
+            self.session.report.warn(
+                f"raft cycle {cycle}: warning: skipped, as it has {selection.rows} samples to "
+                f"learn from (raft.min_samples={self.rules.min_samples}); the policy stays"
+            )
+            facts = self.facts(plan, selection, cycle, sampler)
+            return record_skipped(CycleFolder(self.output, cycle), policy, facts)
+        with self.ahead(policy, cycle + 1):
+            return clock.time("train", partial(self.train, policy, plan, selection, cycle, sampler))
 
     def note_first_token(self, policy: Policy, began: float, clock: StageTimer) -> None:
         """Records the seconds from saving the policy to its first token, if it was saved in this
@@ -153,14 +169,15 @@ class _Run(Rollouts):
                 f"{', '.join(map(str, selection.earlier.unreadable))}: it cannot be read"
             )
         self.session.report.result(f"{selection.kept} kept")
+        problems = self.epochs.problems_of(cycle)
         rates = difficulty.record_rates(
-            self.output, cycle, self.problems, selection.judged, selection.solved, policy.digest
+            self.output, cycle, problems, selection.judged, selection.solved, policy.digest
         )
         self.rates.add(cycle, rates)
         self.session.observer.selected(counts, asdict(selection.health))
         for line in self.warnings(selection, cycle):
             self.session.report.warn(f"raft cycle {cycle}: warning: {line}")
-        selection.require(self.rules.min_samples)
+        selection.require(self.rules.min_samples, self.rules.problems_per_cycle is not None)
         return selection
 
     def _select(self, cycle: int) -> Selection:
@@ -170,7 +187,7 @@ class _Run(Rollouts):
         task = ray.remote(num_cpus=0, scheduling_strategy=here, name=name)(select)
         settings = self.session.settings
         options = self.rules, settings.verify, settings.seed, self.objective
-        problems = [_with_one_test(problem) for problem in self.problems]
+        problems = [_with_one_test(problem) for problem in self.epochs.problems_of(cycle)]
         reference = task.remote(self.output.resolve(), cycle, problems, *options)
         selection: Selection = call([reference], f"raft cycle {cycle}: selection stopped")[0]
         for path in (selection.path.with_name(DROPPED), selection.path):
@@ -180,12 +197,16 @@ class _Run(Rollouts):
     def warnings(self, selection: Selection, cycle: int) -> list[str]:
         """Warnings before the cycle trains: signs of a collapse, faulty tests, too few steps."""
         records = (read_info(CycleFolder(self.output, n).recorded) for n in range(1, cycle))
-        known = filter(None, (each.training["selection"].get("health") for each in records))
-        lines = warnings([*(Health(**first) for first in islice(known, 1)), selection.health])
+        counts = (each.training["selection"] for each in records)
+        known = (
+            Health(**each["health"]) for each in counts if each.get("health") and each["samples"]
+        )
+        lines = warnings([*islice(known, 1), selection.health]) if selection.samples else []
         if selection.faults:
             lines.append(f"{selection.faults}; fix them, or leave them out with raft.exclude")
         steps = StepPlan.of([1] * selection.rows, self.training).num_steps
-        if steps < FEW_STEPS and self.rules.cycles <= FEW_STEPS:  # else they are short on purpose
+        on_purpose = self.rules.problems_per_cycle or self.rules.cycles > FEW_STEPS
+        if steps < FEW_STEPS and not on_purpose:
             lines.append(
                 f"{steps} steps are too few to learn much from: in the next run raise "
                 "raft.samples_per_prompt, raft.keep_top_percent or raft.epochs, or lower "
@@ -202,8 +223,12 @@ class _Run(Rollouts):
     def train(
         self, policy: Policy, planned: Plan, selection: Selection, cycle: int, sampler: Policy
     ) -> None:
-        chosen = self.rules
-        rate = chosen.learning_rate_of(cycle, self.training.learning_rate)
+        chosen, problems = self.rules, self.epochs.problems_of(cycle)
+        own: dict[str, Any] = {"learning_rate": self.learning_rate(cycle)}
+        steps = chosen.steps_per_cycle if chosen.problems_per_cycle else None
+        if steps:  # the schedule runs over the cycles
+            size = -(-selection.rows // steps)
+            own |= {"schedule": "constant", "warmup_ratio": 0.0, "batch_size": size}
         tokenizer = self.session.tokenizer(policy.base)
         learned = f"that {_reach(chosen)}"
         if not self.objective.best_only:
@@ -213,13 +238,14 @@ class _Run(Rollouts):
             policy,
             TrainingSet(
                 selection.path,
-                self.problems,
+                problems,
                 self.system,
                 tokenizer,
                 end_of_turn=not self.objective.has_ratio,
+                steps=steps,
             ),
-            self.adapter(cycle),
-            self.training.model_copy(update={"learning_rate": rate}),
+            CycleFolder(self.output, cycle).adapter,
+            self.training.model_copy(update=own),
             stage="raft",
             lineage=digest(self.run_id, cycle),
             cycle=cycle,
@@ -228,57 +254,45 @@ class _Run(Rollouts):
             f"{learned}.",
             objective=self.objective,
             sampler=sampler,
-            questions=map(question_of, self.problems),
-            facts={
-                "sampled_by": sampler.digest,
-                "learning_rate": rate,
-                "plan": {**planned._asdict(), "problems": len(planned.problems)},
-                "rounds": sizes(self.samples(cycle), len(planned.problems), chosen),
-                "budget_used_up": left_of(chosen.budget, self.samples(cycle)).used_up,
-                "selection": selection.summary(),
-                "warnings": self.warnings(selection, cycle),
-            },
+            questions=map(question_of, problems),
+            facts=self.facts(planned, selection, cycle, sampler),
+            optimizer=self.optimizer(cycle) if steps else None,
         )
+
+    def learning_rate(self, cycle: int) -> float:
+        if self.rules.problems_per_cycle:
+            return learning_rate(cycle - 1, self.rules.cycles, self.training)
+        return self.rules.learning_rate_of(cycle, self.training.learning_rate)
+
+    def optimizer(self, cycle: int) -> tuple[Path | None, Path]:
+        """The folders of the optimizer's state before and after `cycle`."""
+        before = CycleFolder(self.output, cycle - 1).last_trained()
+        state = before.samples / OPTIMIZER
+        if before.number and not state.is_dir():
+            self.session.report.warn(
+                f"raft cycle {cycle}: warning: {state} was deleted, so the optimizer begins anew"
+            )
+        return state if state.is_dir() else None, self.samples(cycle) / OPTIMIZER
+
+    def facts(
+        self, plan: Plan, selection: Selection, cycle: int, sampler: Policy
+    ) -> dict[str, Any]:
+        """What the cycle's record says of its samples."""
+        return {
+            "sampled_by": sampler.digest,
+            "learning_rate": self.learning_rate(cycle),
+            "plan": {**plan._asdict(), "problems": len(plan.problems)},
+            "rounds": sizes(self.samples(cycle), len(plan.problems), self.rules),
+            "budget_used_up": left_of(self.rules.budget, self.samples(cycle)).used_up,
+            "selection": selection.summary(),
+            "warnings": self.warnings(selection, cycle),
+        }
 
 
 def _with_one_test(problem: Problem) -> Problem:
     """With one that has input, if any has: selection asks no more, and tests may take gigabytes."""
     test = next((test for test in problem.tests if test.stdin.strip()), None)
     return problem.model_copy(update={"tests": [test] if test else problem.tests[:1]})
-
-
-def raft_sampling(settings: Settings) -> Sampling:
-    """The engines' sampling with RAFT's own temperature, and log-probabilities if the objective
-    needs them. Raises InputError where those would not be the policy's own."""
-    temperature, objective = settings.raft.temperature, settings.raft.objective
-    rollout = settings.rollout
-    if temperature is not None:
-        rollout = rollout.model_copy(update={"temperature": temperature})
-    if find_objective(objective).has_ratio:
-        if rollout.top_p < 1 or rollout.top_k or not rollout.temperature:
-            raise InputError(
-                f"raft.objective={objective} compares probabilities: it needs a temperature above "
-                "0, rollout.top_p=1 and rollout.top_k=0"
-            )
-        rollout = rollout.model_copy(update={"logprobs": True})
-    if settings.raft.temperature_in_loss and not rollout.temperature:
-        raise InputError("raft.temperature_in_loss needs a temperature above 0")
-    return sampling_of(rollout)
-
-
-def raft_objective(chosen: RaftSettings, sampling: Sampling) -> Objective:
-    """The objective, with the temperature of its loss and that of the log-probabilities."""
-    kind = find_objective(chosen.objective)
-    as_sampled = kind.has_ratio or chosen.temperature_in_loss
-    objective = kind(sampling.temperature if as_sampled else 1.0, sampling.most_tokens)
-    if sampling.logprobs and sampling.top_p == 1 and not sampling.top_k:
-        objective.sampled_at = sampling.temperature or None
-    return objective
-
-
-def raft_training(settings: Settings) -> TrainSettings:
-    """The training settings with RAFT's own epochs and learning rate."""
-    return settings.train.of_stage(settings.raft.epochs, settings.raft.learning_rate)
 
 
 def _reach(chosen: RaftSettings) -> str:
@@ -288,29 +302,8 @@ def _reach(chosen: RaftSettings) -> str:
     return f"reach a reward of {chosen.reward_threshold:g}"
 
 
-def _as_begun(settings: Settings, output: Path) -> Settings:
-    """`settings` with the defaults of when the run in `output` began: a reward threshold of 0.5,
-    or 1 in jobs/configs, the epochs of `train` for all objectives, and beside a DeepSpeed JSON
-    without a learning rate that of `train`."""
-    try:
-        begun = stored_identity(output)
-        threshold, trained = begun["selection"]["reward_threshold"], {*begun["train"]}
-    except (KeyError, TypeError):
-        return settings
-    raft = settings.raft
-    first_default = FIRST_DEFAULTS["RaftSettings.reward_threshold"]
-    if raft.reward_threshold is None and threshold in (first_default, 1.0):
-        raft = raft.model_copy(update={"reward_threshold": threshold})
-    own_rate = raft.learning_rate == RAFT_LEARNING_RATE
-    if settings.train.deepspeed and own_rate and "learning_rate" not in trained:
-        raft = raft.model_copy(update={"learning_rate": None})
-    if raft.objective != "raft" and raft.epochs == 1 and "epochs" not in trained:
-        raft = raft.model_copy(update={"epochs": None})
-    return settings.model_copy(update={"raft": raft})
-
-
 def _open(session: Session, policy: Policy, output: Path, fresh: bool) -> _Run:
-    settings = session.settings if fresh else _as_begun(session.settings, output)
+    settings = session.settings if fresh else as_begun(session.settings, output)
     chosen = settings.raft
     problems, excluded = choose_problems(
         chosen, settings.language, begun=None if fresh else begun_with(output)
@@ -319,6 +312,8 @@ def _open(session: Session, policy: Policy, output: Path, fresh: bool) -> _Run:
         session.report.say(f"raft: warning: {visible}")
     sampling, training = raft_sampling(settings), raft_training(settings)
     check_trainable(policy, training)
+    if chosen.problems_per_cycle:
+        warmup_steps(chosen.cycles, training)  # raises before anything is sampled
     system = policy.system_prompt(settings.system)
     # All that determines the samples of every cycle; the number of cycles may grow.
     identity: Identity = {

@@ -7,7 +7,7 @@ are solved always or never teach nothing (Yu et al., arXiv 2503.14476, leave the
 import hashlib
 import json
 import shutil
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import asdict, replace
 from itertools import chain
@@ -70,23 +70,27 @@ def plan(
     latest: Mapping[str, PassRate],
     cycle: int,
     settings: RaftSettings,
+    epoch_of: Callable[[int], int] = lambda cycle: cycle,
 ) -> Plan:
     """The problems to sample in `cycle`; all of them without a curriculum.
 
     `latest` has the last pass rates by problem_id. A problem with a rate outside the bounds rests
-    for `curriculum_rest` cycles after it was measured. Raises HaloforgeError where all rest.
+    for `curriculum_rest` epochs after it was measured. Raises HaloforgeError if all rest, except
+    with `problems_per_cycle`.
     """
     measured = sum(problem.problem_id in latest for problem in problems)
     low, high = settings.curriculum_bounds
+    rests_since = epoch_of(cycle) - settings.curriculum_rest
+    known = (latest[each.problem_id] for each in problems if each.problem_id in latest)
     recent = {
-        name: last.rate
-        for name, last in latest.items()
-        if settings.curriculum == "historical" and cycle <= last.cycle + settings.curriculum_rest
+        last.problem_id: last.rate
+        for last in known
+        if settings.curriculum == "historical" and epoch_of(last.cycle) >= rests_since
     }
     rates = [recent.get(problem.problem_id, low) for problem in problems]
     easy, hard = sum(rate > high for rate in rates), sum(rate < low for rate in rates)
     chosen = [each for each, rate in zip(problems, rates, strict=True) if low <= rate <= high]
-    if not chosen:
+    if not chosen and not settings.problems_per_cycle:
         raise HaloforgeError(
             f"raft cycle {cycle}: the curriculum leaves no problem to sample: {easy} rest as too "
             f"easy, {hard} as too hard; name another --output and widen raft.curriculum_bounds, "

@@ -29,10 +29,11 @@ class HeldOut:
             )
 
     def score(self, policy: Policy | None, cycle: int) -> None:
-        """Scores the policy of `cycle`; stored samples are used again. If its adapter was deleted,
-        `policy` is None, and only a stored result counts."""
+        """Scores the policy of `cycle` if that is due; stored samples are used again. If its
+        adapter was deleted, `policy` is None, and only a stored result counts."""
         session, folder = self._session, CycleFolder(self._run, cycle).evaluation
-        if self._chosen.eval_prompts is None or not (policy or (folder / RESULTS).is_file()):
+        is_due = policy is not None and self._chosen.scores(cycle)
+        if self._chosen.eval_prompts is None or not (is_due or (folder / RESULTS).is_file()):
             return
         if policy is None:
             result = read_result(folder)
@@ -59,7 +60,8 @@ class HeldOut:
         if not self.scores:
             return
         cycle = self.best.cycle
-        model = CycleFolder(self._run, cycle).adapter.name if cycle else None
+        trained = CycleFolder(self._run, cycle).last_trained()
+        model = trained.adapter.name if trained.number else None
         best = self._run / BEST
         if model and (self._run / model).is_dir():  # replaced atomically
             partial = best.with_name(f"{BEST}.{os.getpid()}.tmp")
@@ -82,7 +84,7 @@ class HeldOut:
     def stops(self, cycle: int) -> bool:
         """Whether the run ends after `cycle`, as `raft.patience` says."""
         patience = self._chosen.patience
-        if patience is None or cycle >= self._chosen.cycles:
+        if patience is None or cycle >= self._chosen.cycles or self.scores[-1].cycle != cycle:
             return False
         gain = last_gain(self.scores).cycle
         if cycle - gain < patience:

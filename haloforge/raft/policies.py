@@ -6,13 +6,14 @@ from haloforge.console.progress import Report
 from haloforge.errors import InputError
 from haloforge.model.adapter import read_info
 from haloforge.model.policy import Policy, resolve_policy
-from haloforge.store.layout import RunFolder
+from haloforge.store.layout import OPTIMIZER, RunFolder
 from haloforge.store.outputs import archive
+from haloforge.store.run import delete_folder
 from haloforge.store.shards import sampled_by
 
 
 class Policies:
-    """`newest` is the last cycle that had an adapter when the run was started or resumed."""
+    """`newest` is the last cycle that had ended when the run was started or resumed."""
 
     def __init__(self, run: RunFolder, start: Policy) -> None:
         self._run, self._start, self.newest = run, start, run.newest()
@@ -20,15 +21,25 @@ class Policies:
 
     def was_deleted(self, number: int) -> bool:
         """Whether the run went on from this cycle, and only its record is left."""
-        cycle = self._run.cycle(number)
+        cycle = self._run.cycle(number).last_trained()
         return number < self.newest and not cycle.adapter.is_dir() and cycle.recorded.is_dir()
 
     def of(self, number: int) -> Policy:
-        """The policy that a cycle trained. Raises InputError if it was deleted."""
-        adapter = self._run.cycle(number).adapter
-        if number and not adapter.is_dir():
-            raise InputError(f"{adapter} was deleted, but this command needs it: put it back")
-        return self._resolve(str(adapter)) if number else self._start
+        """The policy that a cycle ended with. Raises InputError if it was deleted."""
+        cycle = self._run.cycle(number).last_trained()
+        if cycle.number and not cycle.adapter.is_dir():
+            raise InputError(f"{cycle.adapter} was deleted, but this command needs it: put it back")
+        return self._resolve(str(cycle.adapter)) if cycle.number else self._start
+
+    def delete_older(self, keep: int | None, best: int) -> None:
+        """Deletes all but the `keep` newest adapters and that of cycle `best`, and all but the two
+        newest states of the optimizer: the newest adapter may have to be trained again."""
+        trained, spared = self._run.trained(), self._run.cycle(best).last_trained()
+        for cycle in trained[:-2]:
+            delete_folder(cycle.samples / OPTIMIZER)
+        for cycle in trained[:-keep] if keep else ():
+            if cycle != spared:
+                delete_folder(cycle.adapter)
 
     def sampler(self, number: int) -> Policy:
         """The policy that samples for a cycle. Samples that were begun ahead are continued by the
@@ -41,7 +52,7 @@ class Policies:
     def archive_if_corrupt(self, number: int, report: Report) -> None:
         """Archives the newest adapter if its `haloforge.json` is corrupt, so that it is trained
         again. An earlier one stays an error, as later samples or adapters were made from it."""
-        if number != self.newest:
+        if number != self.newest or self._run.cycle(number).is_skipped:
             return
         cycle, later = self._run.cycle(number), sampled_by(self._run.cycle(number + 1).samples)
         try:

@@ -6,7 +6,7 @@ import traceback
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
-from functools import partial
+from functools import cached_property, partial
 from pathlib import Path
 
 from haloforge.config.raft import RaftSettings
@@ -14,6 +14,7 @@ from haloforge.errors import HaloforgeError
 from haloforge.model.policy import Policy
 from haloforge.raft import difficulty
 from haloforge.raft.difficulty import LatestRates, Plan
+from haloforge.raft.epochs import Epochs
 from haloforge.raft.rounds import most_answers, rounds, sizes
 from haloforge.rollout.settings import Sampling
 from haloforge.runtime.repairing import repair_and_judge
@@ -40,13 +41,18 @@ class Rollouts:
     output: Path
     rates: LatestRates = field(default_factory=LatestRates, init=False)
 
+    @cached_property
+    def epochs(self) -> Epochs:
+        return Epochs(self.problems, self.rules, self.session.settings.seed)
+
     def samples(self, cycle: int) -> Path:
         return CycleFolder(self.output, cycle).samples
 
     def cost(self) -> str:
         """A line that says what a cycle costs at most."""
         rules, longest = self.rules, self.sampling.most_tokens
-        answers = len(self.problems) * rules.samples_per_prompt * rules.attempts
+        problems = rules.problems_in_cycle(len(self.problems))
+        answers = problems * rules.samples_per_prompt * rules.attempts
         budget = f", or raft.budget={rules.budget}" if rules.budget else ""
         return (
             f"raft: a cycle generates at most {answers * longest:,} tokens ({answers:,} answers of "
@@ -56,7 +62,8 @@ class Rollouts:
     def plan(self, cycle: int) -> Plan:
         """The problems that this cycle samples."""
         rates = self.rates.before(self.output, cycle)
-        chosen = difficulty.plan(self.problems, rates, cycle, self.rules)
+        problems = self.epochs.problems_of(cycle)
+        chosen = difficulty.plan(problems, rates, cycle, self.rules, self.epochs.epoch_of)
         if self.rules.curriculum != "none":
             self.session.report.say(
                 f"raft cycle {cycle}: {len(chosen.problems)} problems to sample; {chosen.measured} "
@@ -69,7 +76,8 @@ class Rollouts:
         """Samples the `planned` problems from `policy`, then repairs of what failed."""
         rules, budget, most = self.rules, self.rules.budget, most_answers(self.rules)
         folder, title = self.samples(cycle), f"raft cycle {cycle}"
-        every, chosen = self.problems, {each.problem_id for each in planned.problems}
+        every = self.epochs.problems_of(cycle)
+        chosen = {each.problem_id for each in planned.problems}
         if budget:  # else it would leave out the same ones, the last, in each cycle
             every = sorted(every, key=lambda each: digest(title, each.problem_id))
         problems = [each for each in every if each.problem_id in chosen]

@@ -84,9 +84,9 @@ class Selection:
         counts["share_kept"] = self.kept / max(1, self.samples)
         return counts
 
-    def require(self, wanted: int) -> None:
-        """Raises HaloforgeError for fewer than `wanted` samples to train on, InfraError where
-        infrastructure errors may be the cause."""
+    def require(self, wanted: int, may_skip: bool = False) -> None:
+        """Raises InfraError if infrastructure errors may be why there are fewer than `wanted`
+        samples to train on, and otherwise HaloforgeError, unless the run `may_skip` the cycle."""
         if self.rows >= wanted:
             return
         few = (
@@ -99,6 +99,8 @@ class Selection:
                 f"{few}, and {lost} could not be judged for infrastructure errors: the same "
                 "command judges those again"
             )
+        if may_skip:
+            return
         faults = f" ({self.faults})" if self.faults else ""
         lower = "lower that, or " if self.rows else ""
         cure = "lower raft.reward_threshold, " if "below_threshold" in self.dropped else ""

@@ -6,13 +6,14 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
-from haloforge.model.adapter import read_info
+from haloforge.model.adapter import AdapterInfo, read_info
+from haloforge.model.policy import Policy
 from haloforge.model.probe import stored_check
 from haloforge.raft.scores import Score
 from haloforge.runtime.sampling import engine_restarts
 from haloforge.schema import num_scored
 from haloforge.store.clock import StageTimer
-from haloforge.store.layout import INFO_FILE, METRICS, SECONDS, STATISTICS, CycleFolder
+from haloforge.store.layout import INFO_FILE, METRICS, SECONDS, SKIPPED, STATISTICS, CycleFolder
 from haloforge.store.repairs import later_attempts
 from haloforge.store.run import write_atomic
 from haloforge.store.shards import working_seconds
@@ -28,6 +29,23 @@ def keep_record(cycle: CycleFolder) -> None:
         source, copy = cycle.adapter / name, cycle.record / name
         if source.is_file() and not (copy.is_file() and copy.read_bytes() == source.read_bytes()):
             write_atomic(copy, source.read_text(errors="replace"))
+
+
+def record_skipped(cycle: CycleFolder, policy: Policy, facts: dict[str, Any]) -> None:
+    """Ends a cycle without training; `policy` stays. `facts` are as for `update_policy`."""
+    nothing = dict.fromkeys([*_TRAINING, "restarts"], 0) | {"loss_first": None, "loss_last": None}
+    info = AdapterInfo(
+        base=policy.base.name,
+        base_public_id=policy.base.public_id,
+        base_digest=policy.base.digest,
+        stage="raft",
+        cycle=cycle.number,
+        parent=policy.digest,
+        chat_template="",
+        training=nothing | facts,
+    )
+    write_atomic(cycle.record / INFO_FILE, info.model_dump_json(indent=2) + "\n")
+    write_atomic(cycle.samples / SKIPPED, "")
 
 
 def write_statistics(run: Path, cycles: int, scores: Sequence[Score]) -> None:
@@ -53,7 +71,7 @@ def record(run: Path, cycle: int, score: Score | None) -> dict[str, Any]:
     return {
         "cycle": cycle,
         "policy": training.get("sampled_by", info.parent),
-        "adapter": own.adapter.name,
+        "adapter": None if own.is_skipped else own.adapter.name,
         "learning_rate": training.get("learning_rate"),
         "plan": training.get("plan"),
         "rounds": training.get("rounds"),

@@ -62,7 +62,8 @@ _MOST_BUCKETS = 128
 class TrainingSet(LazyRows[dict[str, Any]]):
     """The rows of a `trained.parquet` as `train` takes them: conversations, or tokens where stored.
     The start of an answer that was part of the prompt is not trained on. `end_of_turn` says that
-    the end of turn is, also where a stop string left it out.
+    the end of turn is, also where a stop string left it out. With `steps` the problems are dealt
+    out to that many batches, each with all its rows.
 
     Holds one row group at a time, so read it in order.
     """
@@ -74,6 +75,7 @@ class TrainingSet(LazyRows[dict[str, Any]]):
         system: str | None,
         tokenizer: "PreTrainedTokenizerBase | None" = None,
         end_of_turn: bool = False,
+        steps: int | None = None,
     ) -> None:
         self._end_of_turn = end_of_turn
         self._file = pq.ParquetFile(path)
@@ -82,6 +84,11 @@ class TrainingSet(LazyRows[dict[str, Any]]):
         self._tokenizer = tokenizer
         self._group: int | None = None
         self._rows: list[dict[str, Any]] = []
+        self._batches: dict[str, int] = {}
+        if steps:
+            present = set(self._file.read(["problem_id"])["problem_id"].to_pylist())
+            names = (name for name in self._problems if name in present)
+            self._batches = {name: number % steps for number, name in enumerate(names)}
 
     def __len__(self) -> int:
         rows: int = self._file.metadata.num_rows
@@ -99,11 +106,13 @@ class TrainingSet(LazyRows[dict[str, Any]]):
             problem = asked_again(problem, row["answer"], row["feedback"])
         turns = problem.turns(self._system)
         weight = 1.0 if row["weight"] is None else row["weight"]
+        batch = {"batch": self._batches[row["problem_id"]]} if self._batches else {}
         start = answer_start(problem, self._tokenizer)
         if row["token_ids"] is None:
             answer = {"role": "assistant", "content": row["completion"].strip()}
             only = {} if row["feedback"] is None else {"last_only": True}  # not the failed answer
-            return {"messages": [*turns, answer], "answer_start": start, "weight": weight, **only}
+            fields = {"messages": [*turns, answer], "answer_start": start, "weight": weight}
+            return fields | only | batch
         return {
             "messages": turns,
             "prefix": problem.prefix,
@@ -112,6 +121,7 @@ class TrainingSet(LazyRows[dict[str, Any]]):
             "logprobs": row["logprobs"],
             "end_of_turn": self._end_of_turn,
             "weight": weight,
+            **batch,
         }
 
 

@@ -21,10 +21,11 @@ from haloforge.plan.memory import tuned_for_gpu
 from haloforge.plan.shape import shape_at
 from haloforge.runtime.session import Session
 from haloforge.schema import Message
-from haloforge.store.layout import METRICS, TENSORBOARD, training_folder
-from haloforge.store.run import read_record, write_atomic
+from haloforge.store.layout import METRICS, OPTIMIZER, TENSORBOARD, training_folder
+from haloforge.store.run import delete_folder, move_durably, read_record, write_atomic
 from haloforge.tasks.chat import ensure_template
 from haloforge.train.metrics import StepMetrics
+from haloforge.train.moments import Moments
 from haloforge.train.objectives import RAFT, Objective
 from haloforge.train.plan import StepPlan
 from haloforge.train.settings import ROWS_OF_GPU, TrainSettings
@@ -49,6 +50,7 @@ def update_policy(
     objective: Objective = RAFT,
     sampler: Policy | None = None,
     questions: Iterable[int] = (),
+    optimizer: tuple[Path | None, Path] | None = None,
 ) -> Policy:
     """Trains `policy` (its adapter, or a new one) on `rows`; returns the new policy.
 
@@ -56,9 +58,11 @@ def update_policy(
     has ended; training that was stopped resumes. `rows` are conversations, or as `train` takes
     them; `validation` are held-out conversations. `lineage` is a digest of the run and the cycle;
     `data` and `facts` describe the training data in the model card. `sampler` drew the rows, where
-    those are samples. `questions` are the rows' digests by `question_digest`. Raises what `train`
-    raises.
+    those are samples. `questions` are the rows' digests by `question_digest`. `optimizer` has the
+    folder of the optimizer's state to continue, if there is one, and the folder for its next state.
+    Raises what `train` raises.
     """
+    moments = optimizer and (Moments.read(optimizer[0]) if optimizer[0] else Moments())
     session.rest_engines()
     place = session.room_for_trainers()
     work = training_folder(target)
@@ -108,6 +112,7 @@ def update_policy(
                 objective,
                 (sampler.base.path, sampler.adapter) if sampler else None,
                 template,
+                moments,
             )
 
         fastest = tuned(session, policy, settings, place)
@@ -142,6 +147,9 @@ def update_policy(
     shutil.copytree(work / TENSORBOARD, result.path / TENSORBOARD)
     record_questions(result.path, questions, policy.folder or policy.base.path)
     card = model_card(info, data, policy.base.license, not settings.use_lora)
+    if optimizer:  # before the policy, whose folder says that the training has ended
+        delete_folder(optimizer[1])
+        move_durably(result.path / OPTIMIZER, optimizer[1])
     finish_training(result.path, target, policy.base, info, card)
     # Not before the policy is on the disk, as it could be made again from these.
     result.checkpoints.clear()

@@ -51,6 +51,10 @@ INFO_FILE = "haloforge.json"
 """The provenance of what was trained, in its folder."""
 BEST, BEST_RECORD = "best", "best.json"
 """A link to the adapter with the best held-out score, and the same as a file."""
+OPTIMIZER = "optimizer"
+"""The folder of the optimizer's state after a cycle, in the cycle's folder."""
+SKIPPED = "skipped"
+"""An empty file in the folder of a cycle that had nothing to learn from, and so has no adapter."""
 _CYCLE = re.compile(r"cycle_([1-9]\d{0,5})(?:_final(?:\.training)?)?")
 _ATTEMPT = re.compile(r"attempt_(\d+)")
 
@@ -85,6 +89,17 @@ class CycleFolder(NamedTuple):
         """The folder to read those two files from. Both releases wrote them only in the adapter."""
         return self.record if (self.record / INFO_FILE).is_file() else self.adapter
 
+    @property
+    def is_skipped(self) -> bool:
+        return (self.samples / SKIPPED).is_file()
+
+    def last_trained(self) -> "CycleFolder":
+        """The cycle whose policy this one ends with: itself, unless it was skipped."""
+        cycle = self
+        while cycle.is_skipped:
+            cycle = CycleFolder(self.run, cycle.number - 1)
+        return cycle
+
 
 class RunFolder(NamedTuple):
     """The folder of a RAFT run."""
@@ -103,8 +118,9 @@ class RunFolder(NamedTuple):
         return [cycle for cycle in self.cycles() if cycle.adapter.is_dir()]
 
     def newest(self) -> int:
-        """The last cycle whose adapter is there; 0 if there is none."""
-        return max((cycle.number for cycle in self.trained()), default=0)
+        """The last cycle that has an adapter or was skipped; 0 if there is none."""
+        ended = (each for each in self.cycles()[::-1] if each.adapter.is_dir() or each.is_skipped)
+        return next((cycle.number for cycle in ended), 0)
 
 
 def cycle_of(path: Path) -> CycleFolder | None:

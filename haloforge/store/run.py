@@ -2,6 +2,7 @@
 
 import json
 import os
+import shutil
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager, suppress
 from errno import EINVAL, ENOTSUP
@@ -17,7 +18,7 @@ from haloforge.store.layout import CORRUPT, IDENTITY, LOGS, SAMPLES, TENSORBOARD
 from haloforge.store.lock import check_there
 from haloforge.store.outputs import claim
 from haloforge.store.reader import read_batches
-from haloforge.store.remote import folder_saved, renamed, saved
+from haloforge.store.remote import folder_saved, removed, renamed, saved
 
 Identity = dict[str, Any]
 FIRST_DEFAULTS: dict[str, Any] = {
@@ -186,6 +187,17 @@ def move_durably(folder: Path, target: Path) -> None:
     folder.rename(target)
     _sync(target.parent)
     folder_saved(target)
+
+
+def delete_folder(folder: Path) -> None:
+    """Deletes `folder`, which is never seen half deleted under its name. It also clears what a
+    killed call left beside it."""
+    doomed = folder.with_name(".deleted.tmp")
+    shutil.rmtree(doomed, ignore_errors=True)
+    if folder.is_dir():
+        folder.rename(doomed)
+        removed(folder)
+        shutil.rmtree(doomed)
 
 
 def _sync(path: Path) -> None:

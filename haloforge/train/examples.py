@@ -29,6 +29,7 @@ _ROW_FIELDS = [
     ("length", pa.int32()),
     ("num_trained", pa.int32()),
     ("weight", pa.float32()),
+    ("batch", pa.int32()),
     ("digest", pa.int64()),
     ("fault", pa.string()),
 ]
@@ -58,6 +59,8 @@ class Examples:
     num_trained: npt.NDArray[np.int32]
     weight: npt.NDArray[np.float32]
     digest: str
+    batch: npt.NDArray[np.int32] | None = None
+    """If the rows name their batches: those with the same number are in one step."""
 
     def __len__(self) -> int:
         return len(self.length)
@@ -213,7 +216,7 @@ def encode_chunk(
             continue
         ids, num_trained = np.asarray(encoded.input_ids, np.int32), sum(encoded.trained)
         sha = hashlib.sha256(ids.tobytes() + bytes(encoded.trained))
-        extra = {"weight": row.get("weight", 1.0)}
+        extra = {"weight": row.get("weight", 1.0)} | {n: row[n] for n in row.keys() & {"batch"}}
         drawn = [*compress(row.get("logprobs") or [], learned)]
         if drawn and not row.get("end_of_turn"):  # else they change nothing that is learned
             extra["logprobs"] = drawn[:num_trained]
@@ -302,5 +305,6 @@ def _index(encoded: Sequence[tuple[_Index, Any]]) -> Examples:
     return Examples(
         blocks=tuple(block for _, block in encoded),
         digest=hashlib.sha256(rows["digest"].to_numpy().tobytes()).hexdigest(),
+        batch=None if rows["batch"].null_count else rows["batch"].to_numpy(),
         **{name: rows[name].to_numpy() for name in numbers},
     )

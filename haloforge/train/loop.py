@@ -36,8 +36,9 @@ from haloforge.train.loss import (
     token_logprobs,
 )
 from haloforge.train.metrics import StepMetrics
+from haloforge.train.moments import Moments, moment_files
 from haloforge.train.objectives import Objective
-from haloforge.train.plan import StepPlan, learning_rate
+from haloforge.train.plan import StepPlan, learning_rate, plan_steps
 from haloforge.train.probe import measure_probe, score_probe
 from haloforge.train.settings import TrainSettings
 
@@ -55,6 +56,7 @@ class TrainJob:
     place `checkpoints`. `examples` and `validation` are object refs to Examples, `deepspeed` is the
     user's own configuration, `progress` a handle to `Progress`. `sampler` has the base and the
     adapter that drew the examples, where those are others. `probe` has the tokens of the probe.
+    With `moments` the optimizer continues from that state, and its last state is sent too.
     """
 
     run: str
@@ -71,6 +73,7 @@ class TrainJob:
     checkpoints: str
     sampler: tuple[Path, Path | None] | None = None
     probe: tuple[int, ...] = ()
+    moments: Moments | None = None
 
 
 def train_worker(config: dict[str, TrainJob]) -> None:
@@ -106,7 +109,8 @@ class _Worker:
         self._job, self._rank, self._num_workers = job, rank, num_workers
         self._examples: Examples = ray.get(job.examples)
         self._validation: Examples | None = ray.get(job.validation) if job.validation else None
-        self._plan = StepPlan.of(self._examples.lengths(), settings)
+        self._plan = plan_steps(self._examples.lengths(), settings, self._examples.batch)
+        self._steps_before = job.moments.steps if job.moments else 0
         self._ratio: dict[str, float] | None = None
         if job.sampler is not None and job.objective.sampled_at is not None:
             self._start(*job.sampler)  # which is what the engines had to have
@@ -161,12 +165,15 @@ class _Worker:
             checkpoint = self._checkpoints.read(best) if self._rank == 0 else None
             if self._restore(checkpoint) is None:
                 raise InfraError(f"the checkpoint of step {best}, the best one, is corrupt or gone")
-        self._send_files()
+        self._send_files(best or position.step)
 
-    def _send_files(self) -> None:
-        """Send the trained files to the driver, one at a time."""
+    def _send_files(self, steps: int) -> None:
+        """Send the files of the weights after `steps` steps to the driver, one at a time."""
         from haloforge.train.engine import save_trained
 
+        if self._job.moments is not None:
+            for name, content in moment_files(self._engine, self._steps_before + steps):
+                ray.get(self._job.progress.keep.remote(name, content))
         with TemporaryDirectory() as folder:
             save_trained(self._engine, Path(folder))
             if tokens := self._job.probe:
@@ -185,7 +192,7 @@ class _Worker:
         from haloforge.train.engine import optimizer_step
 
         began, settings, engine = time.perf_counter(), self._settings, self._engine
-        seeds = np.random.SeedSequence([settings.seed, step, self._rank])
+        seeds = np.random.SeedSequence([settings.seed, self._steps_before + step, self._rank])
         torch.manual_seed(int(seeds.generate_state(1)[0]))
         rate = learning_rate(step, self._plan.num_steps, settings)
         num_trained = self._examples.trained_tokens(self._plan.rows(step))
@@ -298,6 +305,8 @@ class _Worker:
         """Restore the newest intact checkpoint; without one, start from the beginning."""
         checkpoint = self._checkpoints.latest() if self._rank == 0 else None
         position = self._restore(checkpoint)
+        if position is None and self._job.moments and self._steps_before:
+            self._job.moments.restore(self._engine)
         if self._rank == 0:
             self._history = checkpoint.history if checkpoint else []
             ray.get(self._job.progress.begin.remote(self._history))
@@ -310,7 +319,8 @@ class _Worker:
         shared: list[Position | None] = [checkpoint.position if checkpoint else None]
         torch.distributed.broadcast_object_list(shared, 0)
         if shared[0] is not None:
-            write_state(self._engine, checkpoint.tensors if checkpoint else {}, shared[0].step)
+            state = checkpoint.tensors if checkpoint else {}
+            write_state(self._engine, state, self._steps_before + shared[0].step)
         return shared[0]
 
     def _save(self, position: Position) -> None:

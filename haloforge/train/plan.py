@@ -119,6 +119,35 @@ class StepPlan:
         return batches
 
 
+@dataclass(frozen=True)
+class GivenBatches(StepPlan):
+    """A plan whose steps are these `batches` of rows, in this order in each epoch."""
+
+    batches: Sequence[list[int]] = ()
+
+    @property
+    def steps_per_epoch(self) -> int:
+        return len(self.batches)
+
+    @property
+    def num_steps(self) -> int:
+        return max(1, round(self.epochs * len(self.batches)))
+
+    def rows(self, step: int) -> list[int]:
+        return self.batches[step % len(self.batches)]
+
+
+def plan_steps(
+    lengths: Sequence[int], settings: TrainSettings, batch: npt.NDArray[np.int32] | None
+) -> StepPlan:
+    """The plan for rows of these lengths. `batch` has the number of each row's batch, if the rows
+    name theirs."""
+    if batch is None:
+        return StepPlan.of(lengths, settings)
+    batches = [np.flatnonzero(batch == number).tolist() for number in np.unique(batch)]
+    return GivenBatches(lengths, max(map(len, batches)), settings.epochs, settings.seed, batches)
+
+
 @lru_cache(maxsize=2)
 def _order(seed: int, epoch: int, num_rows: int) -> npt.NDArray[np.int64]:
     """The rows of an epoch in the order they train; cached, as every step needs it."""

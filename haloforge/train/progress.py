@@ -35,6 +35,7 @@ class Progress:
     def keep(self, name: str, content: bytes) -> None:
         """Write a trained file."""
         try:
+            (self._folder / name).parent.mkdir(exist_ok=True)
             (self._folder / name).write_bytes(content)
         except OSError as error:
             raise ResourceError(f"{self._folder / name}: {error.strerror}") from None

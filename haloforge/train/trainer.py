@@ -32,8 +32,9 @@ from haloforge.train.deepspeed_json import adamw_options, read_deepspeed
 from haloforge.train.examples import encode_rows
 from haloforge.train.loop import PATIENCE_S, TrainJob, train_worker
 from haloforge.train.metrics import MetricsLog, StepMetrics
+from haloforge.train.moments import Moments
 from haloforge.train.objectives import RAFT, Objective
-from haloforge.train.plan import StepPlan, warmup_steps
+from haloforge.train.plan import plan_steps, warmup_steps
 from haloforge.train.probe import probe_tokens
 from haloforge.train.progress import start_progress
 from haloforge.train.rendezvous import MeetingConfig
@@ -99,6 +100,7 @@ def train(
     objective: Objective = RAFT,
     sampler: tuple[Path, Path | None] | None = None,
     template: str | None = None,
+    moments: Moments | None = None,
 ) -> TrainResult:
     """Train on `rows`; writes an adapter, or without `settings.use_lora` the model, atomically to
     `output / "trained"`.
@@ -108,7 +110,9 @@ def train(
     adapter at `adapter_path` where given.
 
     `sampler` has the base and the adapter that drew samples, if those are others. `template`
-    replaces the base's chat template.
+    replaces the base's chat template. With `moments` the optimizer continues from that state, and
+    the result has its last state in a folder `optimizer`. If all rows have a number in `batch`,
+    those with the same number make one step, whatever `settings.batch_size` is.
 
     Ray is initialised; `places` maps the paths of models to those on other nodes. Each
     worker reserves `cpus_per_worker`, `gpus_per_worker` where there are GPUs, and the custom
@@ -131,7 +135,7 @@ def train(
     how: dict[str, Any] = {"places": places, "thoughts": settings.thoughts, "template": template}
     examples, dropped = encode_rows(rows, *shape, **how)
     held_out = encode_rows(validation, *shape, "validate", **how)[0] if validation else None
-    plan = StepPlan.of(examples.lengths(), settings)
+    plan = plan_steps(examples.lengths(), settings, examples.batch)
     warmup_steps(plan.num_steps, settings)  # raises before workers start
     scaling = _scaling(settings, cpus_per_worker, gpus_per_worker, steering)
     settings = settings.on(gpu=scaling.use_gpu)
@@ -144,6 +148,7 @@ def train(
         adapter_path and files_digest(adapter_path),
         identity_of(settings, NOT_LEARNED),
         adamw_options(own_config),
+        *([moments.steps] if moments else []),
     )
     place = settings.checkpoints or checkpoints_of(output) or str(output / "checkpoints")
     if "://" not in place:
@@ -171,6 +176,7 @@ def train(
         checkpoints=place,
         sampler=sampler if sampler != (base_path, adapter_path) else None,
         probe=tuple(probe_tokens(tokenizer_in(str(base_path), template))),
+        moments=moments,
     )
     try:
         with (

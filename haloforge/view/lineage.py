@@ -78,6 +78,7 @@ def _policy(source: Source, policy: str) -> list[Step]:
     trains = training_folder(raft.cycle(last).adapter).is_dir()
     if last and (trains or policy == infos[last].get("parent")):  # drawn ahead, by the one before
         last -= 1
+    last = raft.cycle(last).last_trained().number
     first = infos.get(1, {})
     steps = []
     if "base_public_id" in first:
@@ -86,7 +87,7 @@ def _policy(source: Source, policy: str) -> list[Step]:
         return [*steps, Step("written by", _named("the policy that the run began from", policy))]
     if first.get("parent"):
         steps.append(Step("began from", _named("policy", first["parent"])))
-    for cycle in range(1, last + 1):
+    for cycle in (n for n in range(1, last + 1) if not raft.cycle(n).is_skipped):
         adapter = raft.cycle(cycle).adapter
         missing = "" if adapter.is_dir() else " (not there)"
         # The next adapter names the digest of its parent.

@@ -72,7 +72,8 @@ class Cycle:
     def health(self) -> Health | None:
         """Signs of a collapse, if they were measured."""
         with suppress(TypeError):  # written by another version
-            return Health(**self.selection["health"]) if "health" in self.selection else None
+            if "health" in self.selection and self.selection.get("samples") != 0:
+                return Health(**self.selection["health"])
         return None
 
     @property

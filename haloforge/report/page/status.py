@@ -70,7 +70,7 @@ def _next_of_raft(
 ) -> str | None:
     """The next step of RAFT; None if all is done."""
     raft = mapping(settings.get("raft"))
-    scored = bool(raft.get("eval_prompts"))
+    scored, every = bool(raft.get("eval_prompts")), number(raft.get("eval_every")) or 1
     if scored and not (folder / layout.START_EVAL / RESULTS).is_file():
         return "RAFT, the score of its start"
     newest = layout.RunFolder(folder).newest()
@@ -80,7 +80,8 @@ def _next_of_raft(
             if raft.get("overlap") and _ended_early(raft.get("patience"), cycles[:place], start):
                 return None  # its samples were drawn ahead
             return f"{name}, {_step(own, cycle)}"
-        if scored and own.adapter.is_dir() and not (own.evaluation / RESULTS).is_file():
+        is_due = cycle.number % every == 0 or cycle.number == raft.get("cycles")
+        if scored and is_due and own.adapter.is_dir() and not (own.evaluation / RESULTS).is_file():
             return f"{name}, its score"
     last, total = cycles[-1].number if cycles else 0, raft.get("cycles")
     if not isinstance(total, int) or last >= total:

@@ -11,7 +11,7 @@ from haloforge.console.sanitize import visible
 from haloforge.raft.health import FEW_STEPS, warnings
 from haloforge.report.page.activity import restarts
 from haloforge.report.page.columns import Counts
-from haloforge.report.page.files import number
+from haloforge.report.page.files import mapping, number
 from haloforge.report.page.run import Run
 from haloforge.report.page.words import listed, percent
 from haloforge.schema import Outcome
@@ -158,6 +158,8 @@ def _few_steps(run: Run) -> Iterator[str]:
         for training in run.trainings
         if training.done
     }
+    if mapping(run.settings.get("raft")).get("problems_per_cycle"):  # its cycles are one training
+        steps["RAFT"] = sum(steps.pop(name) for name in [*steps] if name != "SFT")
     few = [f"{n} in {name}" for name, n in steps.items() if 0 < n < FEW_STEPS]
     if few and not _has_gained(run):
         yield (

@@ -128,7 +128,7 @@ def test_the_adapter_s_own_system_prompt_gives_way_to_the_client_s(client):
         answer = client.chat.completions.create(
             model="latest", messages=turns, temperature=0, max_tokens=TOKENS
         )
-        return answer.choices[0].message.content
+        return answer.usage.prompt_tokens, answer.choices[0].message.content
 
     assert asked() == asked(SYSTEM) != asked("Answer in French.")
 

@@ -3,6 +3,7 @@
 import json
 import time
 from itertools import product
+from pathlib import Path
 from threading import current_thread, main_thread
 from types import SimpleNamespace
 from typing import NamedTuple
@@ -40,6 +41,8 @@ class Training(NamedTuple):
     policy: str
     rate: float
     answers: list[str]
+    batches: list[int | None]
+    optimizer: Path | None
 
 
 class Run:
@@ -49,10 +52,10 @@ class Run:
     problems.
     """
 
-    def __init__(self, folder, scores):
+    def __init__(self, folder, scores, problems=PROBLEMS):
         self.output, self._scores = folder / "run", scores
         self._problems, base = folder / "problems.jsonl", folder / "base"
-        rows = [problem(name).model_dump_json(exclude_defaults=True) for name in PROBLEMS]
+        rows = [problem(name).model_dump_json(exclude_defaults=True) for name in problems]
         self._problems.write_text("\n".join(rows))
         base.mkdir()
         (base / "config.json").write_text("{}")
@@ -68,7 +71,7 @@ class Run:
         self.scored = []  # folders, with the policy's digest
         self.records_when_scored = []
 
-    def go(self, **raft):
+    def go(self, *assignments, **raft):
         """Runs it, or goes on with it, to its end."""
         flags = {"prompts": str(self._problems), "samples_per_prompt": SAMPLES, **raft}
         flags |= {"keep_top_percent": 1.0}
@@ -79,7 +82,9 @@ class Run:
             check_memory=lambda policy, *parts: None,
             tokenizer=lambda base: None,
         )
-        session.settings = load_settings(None, {f"raft.{key}": flags[key] for key in flags})
+        session.settings = load_settings(
+            None, {f"raft.{key}": flags[key] for key in flags}, assignments
+        )
         with session.report.open():
             return loop.raft(session, self.start, self.output)
 
@@ -132,7 +137,11 @@ class Run:
         if cycle == self.dies_in:
             raise InfraError("the workers died")
         answers = [row["messages"][-1]["content"] for row in rows]
-        self.trained.append(Training(cycle, policy.digest, settings.learning_rate, answers))
+        before, after = told["optimizer"] or (None, None)
+        how = settings.learning_rate, answers, [row.get("batch") for row in rows], before
+        self.trained.append(Training(cycle, policy.digest, *how))
+        if after:
+            after.mkdir(exist_ok=True)
         work = target.with_name(f"{target.name}.training")
         work.mkdir()
         (work / "adapter_config.json").write_text(json.dumps({"r": cycle}))
@@ -168,8 +177,8 @@ def beginning(tmp_path, monkeypatch):
     monkeypatch.setattr(loop, "ray", task)
     monkeypatch.setattr(loop, "call", lambda results, failed: results)
 
-    def begin(*scores):
-        run = Run(tmp_path, scores)
+    def begin(*scores, **given):
+        run = Run(tmp_path, scores, **given)
         monkeypatch.setattr(rollouts, "draw_and_judge", run.draw_and_judge)
         monkeypatch.setattr(loop, "update_policy", run.update_policy)
         monkeypatch.setattr(held_out, "benchmark", run.benchmark)

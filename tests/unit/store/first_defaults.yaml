@@ -192,3 +192,7 @@ BenchmarkSettings.attempts: 1
 RolloutSettings.thinking_tokens: null
 Sampling.thinking_tokens: null
 TrainSettings.thoughts: true
+RaftSettings.problems_per_cycle: null
+RaftSettings.steps_per_cycle: 1
+RaftSettings.eval_every: 1
+RaftSettings.keep_adapters: null

@@ -12,7 +12,7 @@ from torch.nn.functional import cross_entropy
 
 from haloforge.config import load_settings
 from haloforge.errors import InfraError, InputError
-from haloforge.raft.cycle import raft_objective, raft_sampling
+from haloforge.raft.derived import raft_objective, raft_sampling
 from haloforge.train.examples import encode_rows
 from haloforge.train.loop import _Worker
 from haloforge.train.loss import (

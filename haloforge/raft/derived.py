@@ -1,0 +1,66 @@
+"""The sampling, objective and training settings of RAFT, derived from those of a run."""
+
+from pathlib import Path
+
+from haloforge.config import RAFT_LEARNING_RATE, Settings
+from haloforge.config.raft import RaftSettings
+from haloforge.errors import InputError
+from haloforge.rollout.settings import Sampling, sampling_of
+from haloforge.store.run import FIRST_DEFAULTS, stored_identity
+from haloforge.train.objectives import Objective, find_objective
+from haloforge.train.settings import TrainSettings
+
+
+def raft_sampling(settings: Settings) -> Sampling:
+    """The engines' sampling with RAFT's own temperature, and log-probabilities if the objective
+    needs them. Raises InputError where those would not be the policy's own."""
+    temperature, objective = settings.raft.temperature, settings.raft.objective
+    rollout = settings.rollout
+    if temperature is not None:
+        rollout = rollout.model_copy(update={"temperature": temperature})
+    if find_objective(objective).has_ratio:
+        if rollout.top_p < 1 or rollout.top_k or not rollout.temperature:
+            raise InputError(
+                f"raft.objective={objective} compares probabilities: it needs a temperature above "
+                "0, rollout.top_p=1 and rollout.top_k=0"
+            )
+        rollout = rollout.model_copy(update={"logprobs": True})
+    if settings.raft.temperature_in_loss and not rollout.temperature:
+        raise InputError("raft.temperature_in_loss needs a temperature above 0")
+    return sampling_of(rollout)
+
+
+def raft_objective(chosen: RaftSettings, sampling: Sampling) -> Objective:
+    """The objective, with the temperature of its loss and that of the log-probabilities."""
+    kind = find_objective(chosen.objective)
+    as_sampled = kind.has_ratio or chosen.temperature_in_loss
+    objective = kind(sampling.temperature if as_sampled else 1.0, sampling.most_tokens)
+    if sampling.logprobs and sampling.top_p == 1 and not sampling.top_k:
+        objective.sampled_at = sampling.temperature or None
+    return objective
+
+
+def raft_training(settings: Settings) -> TrainSettings:
+    """The training settings with RAFT's own epochs and learning rate."""
+    return settings.train.of_stage(settings.raft.passes, settings.raft.learning_rate)
+
+
+def as_begun(settings: Settings, output: Path) -> Settings:
+    """`settings` with the defaults of when the run in `output` began: a reward threshold of 0.5,
+    or 1 in jobs/configs, the epochs of `train` for all objectives, and beside a DeepSpeed JSON
+    without a learning rate that of `train`."""
+    try:
+        begun = stored_identity(output)
+        threshold, trained = begun["selection"]["reward_threshold"], {*begun["train"]}
+    except (KeyError, TypeError):
+        return settings
+    raft = settings.raft
+    first_default = FIRST_DEFAULTS["RaftSettings.reward_threshold"]
+    if raft.reward_threshold is None and threshold in (first_default, 1.0):
+        raft = raft.model_copy(update={"reward_threshold": threshold})
+    own_rate = raft.learning_rate == RAFT_LEARNING_RATE
+    if settings.train.deepspeed and own_rate and "learning_rate" not in trained:
+        raft = raft.model_copy(update={"learning_rate": None})
+    if raft.objective != "raft" and raft.epochs == 1 and "epochs" not in trained:
+        raft = raft.model_copy(update={"epochs": None})
+    return settings.model_copy(update={"raft": raft})

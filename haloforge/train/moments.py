@@ -1,0 +1,82 @@
+"""AdamW's moments and step count, carried from one training to the next.
+
+They travel through the driver, as the trained weights do, so workers need no shared folder.
+"""
+
+import json
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import ray
+from safetensors import SafetensorError
+from safetensors.torch import load, save
+from torch import Tensor
+
+from haloforge.errors import InputError, first_line
+from haloforge.store.layout import OPTIMIZER
+
+_INDEX = "index.json"
+_SHARD_BYTES = 2**30  # each shard goes through Ray's object store
+
+
+class Moments(NamedTuple):
+    """The state after `steps` optimizer steps; `shards` are object refs to the files' contents."""
+
+    steps: int = 0
+    shards: tuple[Any, ...] = ()
+    folder: Path | None = None
+
+    @classmethod
+    def read(cls, folder: Path) -> "Moments":
+        """The state that a training left in `folder`. Raises InputError if it is not whole."""
+        try:
+            index = json.loads((folder / _INDEX).read_text())
+            shards = tuple(ray.put((folder / name).read_bytes()) for name in index["shards"])
+            return cls(int(index["steps"]), shards, folder)
+        except (OSError, ValueError, KeyError, TypeError) as error:
+            raise _unreadable(folder, first_line(error)) from None
+
+    def restore(self, engine: Any) -> None:
+        """Gives the state to the engine's optimizer. Every rank must call it."""
+        from haloforge.train.state import MOMENTS, WEIGHT, read_weights, write_state
+
+        weights = read_weights(engine)  # empty except on rank 0
+        state = {f"{WEIGHT}/{name}": weight for name, weight in weights.items()}
+        try:
+            for shard in self.shards if weights else ():
+                state |= load(ray.get(shard))
+        except SafetensorError as error:
+            raise _unreadable(self.folder, first_line(error)) from None
+        for key in (f"{kind}/{name}" for kind in MOMENTS for name in weights):
+            if key not in state:
+                raise _unreadable(self.folder, f"{key} is missing")
+        write_state(engine, state, self.steps)
+
+
+def _unreadable(folder: Path | None, reason: str) -> InputError:
+    return InputError(
+        f"{folder}: the optimizer's state cannot be read ({reason}); delete the folder to go on "
+        "with a new optimizer"
+    )
+
+
+def moment_files(engine: Any, steps: int) -> Iterator[tuple[str, bytes]]:
+    """Names and contents of the files that `Moments.read` reads, on rank 0, for an engine that has
+    made this many steps in all. Every rank must consume it."""
+    from haloforge.train.state import WEIGHT, read_state
+
+    shards: list[dict[str, Tensor]] = []
+    size = _SHARD_BYTES
+    for key, tensor in read_state(engine).items():
+        if not key.startswith(f"{WEIGHT}/"):
+            if size + tensor.nbytes > _SHARD_BYTES:
+                shards.append({})
+                size = 0
+            shards[-1][key] = tensor.contiguous()
+            size += tensor.nbytes
+    names = [f"{number:05d}.safetensors" for number in range(len(shards))]
+    for name, shard in zip(names, shards, strict=True):
+        yield f"{OPTIMIZER}/{name}", save(shard)
+    if shards:
+        yield f"{OPTIMIZER}/{_INDEX}", json.dumps({"steps": steps, "shards": names}).encode()

@@ -1,0 +1,48 @@
+"""Short cycles of GRPO from the command line, in object storage, resumed on another machine."""
+
+import json
+
+import pytest
+
+from haloforge.store import remote
+from haloforge.store.layout import STATISTICS
+from tests.support.builders.tiny import ONE_OR_TWO, make_scripted_model
+from tests.support.runs import jsonl, sample_ids
+from tests.support.stored_run import RUN, elsewhere, stored
+
+pytestmark = [pytest.mark.ray, pytest.mark.compiler, pytest.mark.usefixtures("local_ray")]
+SETTINGS = (
+    *("rollout.engine=transformers", "rollout.dtype=float32", "rollout.max_tokens=8"),
+    *("rollout.max_model_len=256", "train.workers=1", "train.dtype=fp32"),
+    *("train.schedule=constant", "raft.keep_adapters=2"),
+)
+
+
+def test_an_epoch_with_a_hopeless_problem(tmp_path, store, here, monkeypatch):
+    """Each cycle has one problem. The model prints 1 or 2, so the cycle that needs 3 is skipped."""
+    model = make_scripted_model(tmp_path / "base", *ONE_OR_TWO)
+    problems = [
+        {"problem_id": f"p{n}", "prompt": f"Way {n}.", "language": "python"}
+        | {"tests": [{"stdin": "", "stdout": output}]}
+        for n, output in enumerate("1213")
+    ]
+    command = ["raft", "train", "--model", model, "--output", RUN, "--objective", "grpo"]
+    command += ["--prompts", jsonl(tmp_path / "problems.jsonl", problems)]
+    command += ["--problems-per-cycle", 1, "--samples-per-prompt", 32]
+    command += [word for setting in SETTINGS for word in ("--set", setting)]
+    for cycles in (2, 4):
+        done = here(*command, "--cycles", cycles)
+        assert done.returncode == 0, done.stderr
+        assert "begins anew" not in done.stderr
+        folder = elsewhere(monkeypatch, tmp_path)
+    records = json.loads((folder / STATISTICS).read_text())
+    assert sorted(record["training"]["steps"] for record in records) == [0, 1, 1, 1]
+    assert len(sample_ids(folder)) == 4 * 32
+    trained = [record["cycle"] for record in records if record["adapter"]]
+    files = stored(store)
+    assert sorted(name for name in files if name.endswith("adapter_config.json")) == [
+        f"cycle_{cycle}_final/adapter_config.json" for cycle in trained[1:]
+    ]
+    indices = sorted(name for name in files if name.endswith("optimizer/index.json"))
+    assert [json.loads(files[name])["steps"] for name in indices] == [2, 3]
+    assert not [name for name in files if "_final/optimizer" in name or remote.PARTIAL in name]
