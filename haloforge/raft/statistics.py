@@ -45,7 +45,7 @@ def record_skipped(cycle: CycleFolder, policy: Policy, facts: dict[str, Any]) ->
         training=nothing | facts,
     )
     write_atomic(cycle.record / INFO_FILE, info.model_dump_json(indent=2) + "\n")
-    write_atomic(cycle.samples / SKIPPED, "")
+    write_atomic(cycle.samples / SKIPPED, "{}\n")
 
 
 def write_statistics(run: Path, cycles: int, scores: Sequence[Score]) -> None:

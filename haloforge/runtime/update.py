@@ -127,6 +127,11 @@ def update_policy(
                 "resumes with the settings that need the least"
             )
             result = train_with(settings)
+    if cycle and (cut := result.cut_rows + result.dropped_rows):
+        session.report.warn(
+            f"{title}: warning: {cut:,} of {len(rows):,} samples were cut or left out, although "
+            f"their rewards are for whole completions: raise train.max_length={settings.max_length}"
+        )
     training = {name: value for name, value in vars(result).items() if value is not None}
     del training["path"], training["checkpoints"]
     info = AdapterInfo(

@@ -264,9 +264,9 @@ class _Worker:
         """The reference for the objective's ratio, to which dropout would add noise: it stays off
         from here on. Reading all answers takes a third of an epoch, so that is spared where some
         show that the engines' log-probabilities do."""
-        for module in self._engine.modules():
-            if isinstance(module, torch.nn.Dropout):
-                module.p = 0.0
+        from haloforge.train.model import turn_off_dropout
+
+        turn_off_dropout(self._engine)
         objective, device = self._job.objective, self._engine.device
         older = self._job.sampler is not None or self._settings.load_in_4bit
         if objective.by_token and not older:

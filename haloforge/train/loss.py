@@ -1,7 +1,8 @@
 """Log-probabilities and loss of packed rows, with logits only for the tokens that need them."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
+from functools import partial
 from math import log
 from typing import Any
 
@@ -20,9 +21,17 @@ _ROUNDING = 0.02
 _PROBE_TOKENS = 8
 _MAX_CORRECTION = 2.0  # truncated importance sampling
 _MIN_MEAN, _MAX_MEAN, _MAX_STD = 0.95, 1.05, 0.3
+_OUTLIER = 4.0  # larger ratios count as this in the check, so that one token cannot fail it
 NEARLY_EQUAL = 0.03
 """Up to this distance of the ratio's mean from 1, and standard deviation, far less than PPO lets it
 change by, the engines' log-probabilities do for the trainer's."""
+
+
+Pool = Callable[[torch.Tensor], torch.Tensor]
+
+
+def _each(log_ratios: torch.Tensor) -> torch.Tensor:
+    return log_ratios
 
 
 def sampled_ratio(
@@ -37,7 +46,7 @@ def sampled_ratio(
     for rows, own in logprobs:
         if rows:
             engines = np.concatenate([examples.logprobs(row) for row in rows])
-            ratio = (own - torch.from_numpy(engines).to(device)).exp().double()
+            ratio = (own - torch.from_numpy(engines).to(device)).exp().clamp(max=_OUTLIER).double()
             ratio = ratio[~ratio.isnan()]
             sums += torch.stack([(ratio**power).sum() for power in range(3)])
     torch.distributed.all_reduce(sums)
@@ -66,7 +75,7 @@ class Drawn:
     def __init__(self, examples: Examples, device: torch.device, ratio: dict[str, float]) -> None:
         self._examples, self._device, self.ratio = examples, device, ratio
 
-    def of(self, rows: Sequence[int]) -> tuple[torch.Tensor, float]:
+    def of(self, rows: Sequence[int], pool: Pool = _each) -> tuple[torch.Tensor, float]:
         """As `Reference.of`; the ratio to these corrects for the engines too, and is truncated."""
         logprobs = np.concatenate([self._examples.logprobs(row) for row in rows])
         return torch.from_numpy(logprobs).to(self._device), 1.0
@@ -97,15 +106,17 @@ class Reference:
                 both[0, places], both[1, places] = own, torch.from_numpy(engines).to(device)
         torch.distributed.all_reduce(both)
         # A copy, as a view would keep both.
-        self._logprobs, self._ratio = both[0].clone(), (both[0] - both[1]).exp()
-        mean, std = float(self._ratio.mean()), float(self._ratio.std())
+        self._logprobs, self._log_ratio = both[0].clone(), both[0] - both[1]
+        ratio = self._log_ratio.exp().clamp(max=_OUTLIER)
+        mean, std = float(ratio.mean()), float(ratio.std())
         self.ratio = {"mean": mean, "std": std} if older else _checked(mean, std)
 
-    def of(self, rows: Sequence[int]) -> tuple[torch.Tensor, torch.Tensor]:
+    def of(self, rows: Sequence[int], pool: Pool = _each) -> tuple[torch.Tensor, torch.Tensor]:
         """For the tokens of `rows`, the log-probabilities and the importance weights that correct
-        for the engines' own."""
+        for the engines' own. `pool` combines log-ratios as the objective does."""
         places = self._places(rows)
-        return self._logprobs[places], self._ratio[places].clamp(max=_MAX_CORRECTION)
+        weights = pool(self._log_ratio[places]).exp().clamp(max=_MAX_CORRECTION)
+        return self._logprobs[places], weights
 
     def _places(self, rows: Sequence[int]) -> npt.NDArray[np.int64]:
         return np.concatenate([np.arange(*self._first[[row, row + 1]]) for row in rows])
@@ -134,9 +145,13 @@ def objective_sum(
     lengths = torch.from_numpy(examples.num_trained[rows]).to(p.device)
     weights = torch.from_numpy(examples.weight[rows]).to(p.device)
     answer = torch.repeat_interleave(lengths)  # [N]
-    o, correction = reference.of(rows) if reference else (p.detach(), 1.0)
-    if isinstance(reference, Drawn):
-        o = o.maximum(p.detach() - log(_MAX_CORRECTION))
+    o, correction = p.detach(), 1.0
+    if reference:
+        pool = partial(objective.log_ratio, answer=answer)
+        o, correction = reference.of(rows, pool)
+        # Clipping does not bound the ratio of a wrong answer, so the reference is moved up.
+        excess = (pool(p.detach() - o) - log(_MAX_CORRECTION)).clamp(min=0)
+        o = o + excess / pool(torch.ones_like(o))
     loss = objective.loss(p, o, weights[answer], answer) * correction
     return (loss * objective.share(lengths[answer], mean_length)).sum()
 

@@ -46,6 +46,17 @@ def load_policy(
     return _with_adapter(base, settings)
 
 
+def turn_off_dropout(model: torch.nn.Module) -> None:
+    """Turns off dropout modules, and the rates that layers keep as plain numbers, such as
+    `attention_dropout`."""
+    for module in model.modules():
+        if isinstance(module, torch.nn.Dropout):
+            module.p = 0.0
+        for name, value in [*vars(module).items()]:
+            if "dropout" in name and isinstance(value, float):
+                setattr(module, name, 0.0)
+
+
 def stored_in_fp32(folder: Path) -> bool:
     """Whether the model in `folder` has fp32 weights, which loading it in bf16 would round."""
     for path in folder.glob("*.safetensors"):

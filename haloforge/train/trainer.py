@@ -66,6 +66,8 @@ class TrainResult:
     eval_loss: float | None = None
     restarts: int = 0
     engine_ratio: dict[str, float] | None = None
+    cut_rows: int = 0
+    """Rows that reach `max_length`, where longer ones are cut."""
 
 
 class _Trainer(TorchTrainer):
@@ -204,6 +206,7 @@ def train(
         eval_loss=best.eval_loss if best else None,
         restarts=attempts.restarts,
         engine_ratio=log.steps[0].engine_ratio,
+        cut_rows=int((examples.length >= settings.max_length).sum()),
     )
 
 

@@ -10,6 +10,7 @@ from haloforge.model.policy import resolve_policy
 from haloforge.raft.cycle import raft
 from haloforge.runtime.session import Session
 from haloforge.store.layout import STATISTICS
+from tests.support.runs import jsonl
 
 pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 # What a random model writes is never right: here it is, as often as not.
@@ -63,3 +64,22 @@ def test_cycles_of_grpo(tiny_model, tmp_path):
             assert row["token_ids"] == drawn[row["sample_id"]]["token_ids"]
             assert row["logprobs"] == drawn[row["sample_id"]]["logprobs"]
         assert (run / f"cycle_{cycle}_final" / "adapter_model.safetensors").is_file()
+
+
+def test_samples_that_training_cuts_are_counted(right_model, tmp_path, capsys):
+    problems = [{"prefix": "#\n", "stop": ["```\n\n"], "language": "python"}]
+    (verifier := tmp_path / "own.py").write_text(OWN.replace("len(code) % 2 == 0", "True"))
+    flags = {
+        "ray.num_cpus": 2,
+        "rollout.engine": "transformers",
+        "rollout.max_tokens": 8,
+        "rollout.logprobs": True,
+        "verify.verifier": f"{verifier}:EvenLength",
+        "train.max_length": 4,  # the prefix has two tokens, and the completion three
+        "raft.prompts": str(jsonl(tmp_path / "problems.jsonl", problems)),
+        "raft.cycles": 1,
+    }
+    with Session(load_settings(None, flags)) as session:
+        raft(session, resolve_policy(str(right_model)), tmp_path / "run")
+    said = " ".join(capsys.readouterr().err.split())
+    assert "warning: 1 of 1 samples were cut or left out" in said

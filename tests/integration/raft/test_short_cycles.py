@@ -1,6 +1,9 @@
 """Short cycles of GRPO from the command line, in object storage, resumed on another machine."""
 
 import json
+import shutil
+import subprocess
+import sys
 
 import pytest
 
@@ -8,9 +11,9 @@ from haloforge.store import remote
 from haloforge.store.layout import STATISTICS
 from tests.support.builders.tiny import ONE_OR_TWO, make_scripted_model
 from tests.support.runs import jsonl, sample_ids
-from tests.support.stored_run import RUN, elsewhere, stored
+from tests.support.stored_run import RUN, stored
 
-pytestmark = [pytest.mark.ray, pytest.mark.compiler, pytest.mark.usefixtures("local_ray")]
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 SETTINGS = (
     *("rollout.engine=transformers", "rollout.dtype=float32", "rollout.max_tokens=8"),
     *("rollout.max_model_len=256", "train.workers=1", "train.dtype=fp32"),
@@ -18,7 +21,7 @@ SETTINGS = (
 )
 
 
-def test_an_epoch_with_a_hopeless_problem(tmp_path, store, here, monkeypatch):
+def test_an_epoch_with_a_hopeless_problem(tmp_path, store):
     """Each cycle has one problem. The model prints 1 or 2, so the cycle that needs 3 is skipped."""
     model = make_scripted_model(tmp_path / "base", *ONE_OR_TWO)
     problems = [
@@ -26,15 +29,18 @@ def test_an_epoch_with_a_hopeless_problem(tmp_path, store, here, monkeypatch):
         | {"tests": [{"stdin": "", "stdout": output}]}
         for n, output in enumerate("1213")
     ]
-    command = ["raft", "train", "--model", model, "--output", RUN, "--objective", "grpo"]
+    command = [sys.executable, "-m", "haloforge", "raft", "train", "--objective", "grpo"]
+    command += ["--model", model, "--output", RUN]
     command += ["--prompts", jsonl(tmp_path / "problems.jsonl", problems)]
     command += ["--problems-per-cycle", 1, "--samples-per-prompt", 32]
     command += [word for setting in SETTINGS for word in ("--set", setting)]
     for cycles in (2, 4):
-        done = here(*command, "--cycles", cycles)
+        words = [*map(str, command), "--cycles", str(cycles)]
+        done = subprocess.run(words, capture_output=True, text=True)
         assert done.returncode == 0, done.stderr
         assert "begins anew" not in done.stderr
-        folder = elsewhere(monkeypatch, tmp_path)
+        shutil.rmtree(tmp_path / "cache" / "runs")  # as on another machine
+    folder = remote.fetch(RUN, tmp_path / "fetched")
     records = json.loads((folder / STATISTICS).read_text())
     assert sorted(record["training"]["steps"] for record in records) == [0, 1, 1, 1]
     assert len(sample_ids(folder)) == 4 * 32

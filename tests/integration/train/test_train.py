@@ -68,7 +68,7 @@ def one_worker(tiny_model, tmp_path_factory):
     result = run(tiny_model, output, AGREEMENT, 1, rows=[*ROWS, dropped], on_step=on_step)
     observer.close()
 
-    assert result.dropped_rows == 1
+    assert (result.dropped_rows, result.cut_rows) == (1, 0)
     assert result.steps == 6  # 11 rows in batches of 4, twice
     assert [metrics.step for metrics in seen] == [1, 2, 3, 4, 5, 6]
     assert losses(output) == [metrics.loss for metrics in seen]

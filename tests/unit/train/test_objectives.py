@@ -1,6 +1,7 @@
 """Each objective does as its paper and TRL have it, on the same tokens and log-probabilities."""
 
 from collections import defaultdict
+from math import log
 from types import SimpleNamespace
 
 import numpy as np
@@ -25,6 +26,7 @@ from haloforge.train.loss import (
     sampled_ratio,
     token_logprobs,
 )
+from haloforge.train.model import turn_off_dropout
 from haloforge.train.objectives import OBJECTIVES, find_objective
 from haloforge.train.settings import TrainSettings
 from tests.support.builders.adapters import random_adapter
@@ -206,6 +208,55 @@ def test_another_policy_in_the_engines_stops_the_run(model, one_worker, tiny_mod
                     compare(samples, [(ROWS, read)], torch.device("cpu"))
             older = Reference(samples, [(ROWS, read)], torch.device("cpu"), older=True)
             assert older.ratio["std"] > 0.3, "on purpose"
+
+
+def gradient_scale(model, name, drift=0.0, moved=0.0):
+    """The norm of the gradient for one wrong answer, if the engines' log-probability of its first
+    token was lower by `drift`, and the policy has since raised it by `moved`."""
+    samples = Samples()
+    with torch.no_grad():
+        samples.engines = [each.numpy().copy() for each in alone(model, samples, 1.0)]
+        read = token_logprobs(model, samples, [[1]])
+    read[0] -= moved
+    samples.engines[1][0] -= moved + drift
+    reference = Reference(samples, [([1], read)], torch.device("cpu"), older=True)
+    model.zero_grad()
+    objective_sum(model, samples, [[1]], OBJECTIVES[name](), reference, 17).backward()
+    return float(model.lm_head.weight.grad.norm())
+
+
+def test_rloo_weighs_an_older_answer_by_its_whole_ratio(model, one_worker):
+    scales = [gradient_scale(model, "rloo", drift) for drift in (0.0, log(0.1), log(1.5), log(50))]
+    assert [each / scales[0] for each in scales] == pytest.approx([1, 0.1, 1.5, 2], rel=1e-3)
+
+
+@pytest.mark.parametrize("name", ["grpo", "rloo"])
+def test_the_ratio_of_a_wrong_answer_is_at_most_two(name, model, one_worker):
+    one, two, hundred = (gradient_scale(model, name, moved=log(n)) for n in (1, 2, 100))
+    assert one < two == pytest.approx(hundred, rel=1e-3)
+
+
+@pytest.mark.parametrize("compare", [Reference, sampled_ratio])
+def test_one_token_that_is_far_off_does_not_stop_the_run(compare, one_worker):
+    own = torch.full((1000,), -1.0)
+    engines = own.numpy().copy()
+    engines[7] -= 9
+    examples = SimpleNamespace(num_trained=np.array([1000]), logprobs=lambda row: engines)
+    found = compare(examples, [([0], own)], torch.device("cpu"))
+    assert getattr(found, "ratio", found)["std"] < 0.1
+
+
+def test_dropout_that_is_no_module_is_turned_off_too():
+    from transformers import Starcoder2Config, Starcoder2ForCausalLM
+
+    rates = dict.fromkeys(("attention_dropout", "residual_dropout", "embedding_dropout"), 0.1)
+    sizes = {"hidden_size": 32, "intermediate_size": 32, "num_hidden_layers": 1, "vocab_size": 64}
+    heads = {"num_attention_heads": 2, "num_key_value_heads": 2}
+    model = Starcoder2ForCausalLM(Starcoder2Config(**rates, **sizes, **heads)).train()
+    tokens = torch.arange(20)[None]
+    assert not torch.equal(model(tokens).logits, model(tokens).logits)
+    turn_off_dropout(model)
+    assert torch.equal(model(tokens).logits, model(tokens).logits)
 
 
 def test_raft_compares_what_its_samples_tell(model, one_worker, tiny_model):
