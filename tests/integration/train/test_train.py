@@ -15,6 +15,7 @@ from haloforge.observe.observer import Observer
 from haloforge.train.metrics import WATCHED
 from haloforge.train.settings import LoraSettings, TrainSettings
 from haloforge.train.trainer import train
+from tests.support.paths import FIXTURES
 from tests.support.processes import family, free_port, living, wait_until
 from tests.support.trained import ROUNDING, assert_same, losses, wait_for_free_cpus, weights
 
@@ -30,8 +31,15 @@ ROWS = [
 ]
 # Large enough for ZeRO 3 to cut the adapter's tensors (over 100,000 values each).
 WIDE = LoraSettings(rank=1024, alpha=1024, dropout=0, target_modules=["q_proj", "down_proj"])
+# With Adam's usual epsilon, rounding decides the step of a weight whose gradient is near 0.
 AGREEMENT = TrainSettings(
-    epochs=2, batch_size=4, micro_batch_size=2, learning_rate=1e-3, dtype="fp32", lora=WIDE
+    deepspeed=str(FIXTURES / "larger_epsilon.json"),
+    epochs=2,
+    batch_size=4,
+    micro_batch_size=2,
+    learning_rate=1e-3,
+    dtype="fp32",
+    lora=WIDE,
 )
 
 
