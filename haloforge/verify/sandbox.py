@@ -303,9 +303,10 @@ class Sandbox:
             raise InfraError("the kernel has no Landlock")
         else:
             folder = tempfile.mkdtemp(prefix="haloforge-boxes-")
-            if os.geteuid() == 0:
-                os.chown(folder, UNPRIVILEGED, UNPRIVILEGED)
             self._readable += _link_packages(Path(f"{folder}{PACKAGES}"), self.places.packages())
+            if os.geteuid() == 0:  # the spawner deletes both if this process is killed
+                for path in (f"{folder}{PACKAGES}", folder):
+                    os.chown(path, UNPRIVILEGED, UNPRIVILEGED)
         environment = {**SPAWNER_ENVIRONMENT, "PATH": self.places.path(programs())}
         *before, python = self.places.interpreter().command
         self._launcher = Launcher([*command, *before], environment, folder, python)

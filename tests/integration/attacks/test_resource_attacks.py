@@ -153,7 +153,7 @@ def leaves(name):
     sandbox = Sandbox(LANDLOCK)
     result = sandbox.run([*PYTHON, "-c", code], {}, b"", COMPILE)
     (folder,) = folders() - before
-    left = list(folder.iterdir())
+    left = [path for path in folder.iterdir() if path.name != "packages"]  # those are the spawner's
     sandbox.close()
     assert result.stdout == b"1\n" or result.disk_full, result
     for command in (("chmod", "-R", "u+rwx"), ("rm", "-rf")) if folder.exists() else ():

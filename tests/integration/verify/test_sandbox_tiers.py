@@ -18,7 +18,7 @@ from haloforge.verify.sandbox import (
     Sandbox,
 )
 from haloforge.verify.settings import VerifySettings
-from haloforge.verify.toolchains import box_python
+from haloforge.verify.toolchains import PYTHON, box_python
 from tests.support import boxes
 
 pytestmark = pytest.mark.compiler
@@ -33,9 +33,9 @@ def test_a_box_that_cannot_be_made_is_our_failure():
 
 
 def test_every_bubblewrap_holds():
-    """The packaged one, and the copy of it, even where the system's own would be used."""
+    """The system's own, and the package that earlier versions installed, if it is there."""
     found = [each for each in sandbox._candidates() if each.tier == BUBBLEWRAP]
-    assert len(found) > 1
+    assert found
     for each in found:
         assert canaries.attack(each, CANARY_LIMITS) == []
         each.close()
@@ -122,3 +122,18 @@ def test_limits_stay_below_the_hosts_hard_limits(monkeypatch):
     assert found[resource.RLIMIT_STACK] == 1 << 20
     assert found[resource.RLIMIT_NOFILE] == 20
     assert found[resource.RLIMIT_AS] == (LIMITS.memory_mb + SPARE_ADDRESSES_MIB) << 20
+
+
+def test_a_program_cannot_change_the_links_to_packages():
+    """Without namespaces their folder belongs to the user that programs run as."""
+    code = """
+import os
+links = os.path.join(os.path.dirname(os.getcwd()), "packages")
+for change in (lambda: os.symlink(".", f"{links}/own"), lambda: os.unlink(f"{links}/numpy")):
+    try:
+        change()
+    except PermissionError:
+        print("refused")
+"""
+    result = Sandbox(LANDLOCK).run([*PYTHON, "-c", code], {}, b"", CANARY_LIMITS)
+    assert result.stdout.split() == [b"refused"] * 2, result
