@@ -58,7 +58,7 @@ from haloforge.rollout import stage
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.settings import Sampling
 from haloforge.runtime import coordinators, judging, sampling
-from haloforge.schema import SAMPLE_SCHEMA, VERDICT_SCHEMA, Problem
+from haloforge.schema import SAMPLE_SCHEMA, VERDICT_SCHEMA, Problem, digest
 from haloforge.store.shards import read_judged
 from tests.support.fakes.sleeping_engine import SleepingEngine
 from tests.support.isolation import isolated
@@ -124,7 +124,8 @@ class DelayVerifier:
 
     def _verdict(self, sample):
         names = {name: sample[name] for name in ("sample_id", "problem_id")}
-        return {**self._verdicts[sample["completion"]], **names}
+        program = {"program_hash": digest(sample["problem_id"], sample["completion"])}
+        return {**self._verdicts[sample["completion"]], **names, **program, "trivial": False}
 
 
 def record(run):

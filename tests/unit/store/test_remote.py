@@ -175,6 +175,7 @@ def test_a_file_that_only_ends_like_the_mark_breaks_nothing(folder, store, tmp_p
 
 def test_the_best_cycle_is_named_there(folder, tmp_path, monkeypatch):
     watch, _ = watched(folder, [passing([right], 10) for right in (4, 6)], monkeypatch)
+    (folder / "cycle_1_final").mkdir()
     for cycle in range(2):
         watch.score(POLICY, cycle)
         watch.link_best()
