@@ -279,7 +279,7 @@ def committing(samples=40 * 4096, tokens=_ANSWER_TOKENS):
     with tempfile.TemporaryDirectory() as folder:
         began = time.process_time()
         sampling.sample_and_judge(
-            session, None, problems, samples // len(problems), shape,
+            session, SimpleNamespace(probe=None), problems, samples // len(problems), shape,
             "simulated", 1, Path(folder), "simulated",
         )  # fmt: skip
         worked = time.process_time() - began - making

@@ -9,7 +9,7 @@ from safetensors.torch import load_file, save_file
 
 from haloforge.benchmark.measure import benchmark
 from haloforge.config import load_settings
-from haloforge.errors import InfraError
+from haloforge.errors import InfraError, InputError
 from haloforge.model.policy import resolve_policy
 from haloforge.runtime.session import Session
 from tests.support.builders.adapters import probed_adapter, random_adapter, rename_layers
@@ -58,7 +58,9 @@ def test_the_trained_policy_is_measured_and_its_figure_recorded(session, adapter
 
 
 def test_layer_names_that_match_nothing_stop_it(session, adapter):
-    with pytest.raises(InfraError, match=r"has no effect: only |none of its layers"):
+    # An unmerged adapter is refused by its names, before it reaches the engine.
+    kind = InputError if session.settings.rollout.policy_swap == "lora" else InfraError
+    with pytest.raises(kind, match=r"has no effect: only |none of its layers"):
         measured(session, rename_layers(adapter))
     assert not (adapter.parent / "measured" / "samples").exists()
 

@@ -217,7 +217,7 @@ def test_every_sample_is_judged_or_given_up_and_those_again_the_next_time(
         observer=unobserved(),
         engines=lambda _: pool_of([fencing]),
     )
-    policy = None
+    policy = SimpleNamespace(probe=None)
     sample_and_judge(session, policy, problems, 2, SAMPLING, "run", 1, folder, "toy", raw=True)
     judged = list(read_judged(folder))
     assert sorted((row.sample["problem_id"], row.sample["index"]) for row in judged) == [
