@@ -27,7 +27,8 @@ class EvenLength:
 """
 SMALL = (
     "--set rollout.engine=transformers --set rollout.max_tokens=32 --set rollout.max_model_len=256 "
-    "--set ray.num_cpus=2 --set verify.verifier=own.py:EvenLength --set benchmark.resamples=100"
+    "--set ray.num_cpus=2 --set verify.verifier=own.py:EvenLength --set benchmark.resamples=100 "
+    "--set rollout.dtype=float32"  # in bf16 the engines would restart for so small an update
 )
 
 
