@@ -6,6 +6,7 @@ inside the sandbox are not checked.
 
 import inspect
 from importlib import import_module
+from unittest.mock import patch
 
 import pytest
 
@@ -20,9 +21,19 @@ LINES = {
 IN_THE_SANDBOX = ("haloforge.verify.function.", "haloforge.verify.spawner")
 
 
+def signature(function):
+    """Ray Serve gives a method another signature when it becomes a route, which any earlier test
+    may have caused. The calls that the method takes stay the same."""
+    if not hasattr(function, "_serve_cls"):
+        return inspect.signature(function)
+    with patch.dict(vars(function)):
+        del function.__signature__
+        return inspect.signature(function)
+
+
 def takes(function, released):
     """Whether a call that fitted the `released` arguments still fits."""
-    parameters = inspect.signature(function).parameters
+    parameters = signature(function).parameters
     kinds = inspect.Parameter
     free = {each.kind for each in parameters.values()}
     places = [
