@@ -37,13 +37,17 @@ source .venv/bin/activate
 started=()
 # shellcheck disable=SC2329  # the trap calls it
 end() {
-    local code=$?
+    local code=$? turn
+    # A child that is stopped between fork and exec may run this trap too, and would wait for itself.
+    [ "$BASHPID" = $$ ] || exit "$code"
     trap - EXIT
     trap '' TERM INT
     if [ ${#started[@]} -gt 0 ]; then
         kill -TERM "${started[@]}" 2>/dev/null || true
-        for _ in $(seq 60); do
+        for turn in $(seq 60); do
             [ -n "$(jobs -rp)" ] || break
+            # Such a child may also lose the signal, so it is sent again after ten seconds.
+            [ "$turn" != 20 ] || kill -TERM "${started[@]}" 2>/dev/null || true
             sleep 0.5
         done
         kill -KILL "${started[@]}" 2>/dev/null || true
