@@ -107,11 +107,12 @@ perf: $(TOOLS) sandbox model
 	$(BIN)/python -m tests.perf.run
 
 # RAFT into object storage that refuses what is sent; then on two Ray nodes, each run killed at a
-# random moment in a random part.
+# random moment in a random part; then short cycles, once for each of five parts.
 RUNS ?= 20
 chaos: $(TOOLS) sandbox model
 	$(BIN)/python -m tests.tools.refused_storage
 	$(BIN)/python -m tests.tools.chaos $(RUNS)
+	$(BIN)/python -m tests.tools.chaos_steps
 
 # So many verdicts with no cache, after which nothing may have grown or be left.
 VERDICTS ?= 20000

@@ -5,7 +5,7 @@ single samples a second. So samples that finish at about the same time share a b
 """
 
 import json
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
 import pyarrow as pa
@@ -53,15 +53,28 @@ def samples_of(block: pa.Table) -> pa.Array:
     return block[SAMPLES].combine_chunks().flatten()
 
 
+def split_group(block: pa.Table, parts: int) -> list[pa.Table]:
+    """The group as at most `parts` groups of about the same size."""
+    samples = samples_of(block)
+    # Copies, since a slice would be sent with all of its array.
+    chosen = (range(first, len(samples), parts) for first in range(min(parts, len(samples))))
+    return [pa.table({SAMPLES: _one(samples.take([*each]), samples.type)}) for each in chosen]
+
+
 def samples_in(dataset: "ray.data.Dataset") -> Iterator[dict[str, Any]]:
     """The samples of a data set of groups, in any order."""
-    for block in _blocks(dataset):
+    for block in blocks_in(dataset):
         yield from samples_of(block).to_pylist()
 
 
 def tables_in(dataset: "ray.data.Dataset", worked: Worked | None = None) -> JudgedTables:
     """The samples of each group and their verdicts; `worked` is called with verifier metrics."""
-    for block in _blocks(dataset):
+    return tables_of(blocks_in(dataset), worked)
+
+
+def tables_of(blocks: Iterable[pa.Table], worked: Worked | None = None) -> JudgedTables:
+    """As `tables_in`, for judged groups."""
+    for block in blocks:
         if worked is not None and (work := json.loads(block[WORK][0].as_py())):
             worked(work)
         verdicts = pa.Table.from_struct_array(block[VERDICTS].combine_chunks().flatten())
@@ -87,7 +100,7 @@ def _one(items: Any, kind: pa.DataType) -> pa.Array:
     return pa.ListArray.from_arrays(pa.array([0, len(values)], type=pa.int32()), values)
 
 
-def _blocks(dataset: "ray.data.Dataset") -> Iterator[pa.Table]:
+def blocks_in(dataset: "ray.data.Dataset") -> Iterator[pa.Table]:
     """The blocks with a group. A task that yields none leaves an empty one without columns."""
     for bundle in dataset.iter_internal_ref_bundles():
         for entry in bundle.blocks:

@@ -2,7 +2,8 @@
 
 Ray reserves CPUs, it does not measure them: on two cores an engine and two trainers of one CPU each
 deadlock. Here all actors that live at the same time fit into what Ray has when the run begins:
-engines for the whole run, beside them either verifiers or trainers, or with `raft.overlap` both.
+engines for the whole run, beside them either verifiers or trainers, or both with `raft.overlap` or
+`raft.problems_per_cycle`.
 
 After the loss of a node they may not fit. Verifiers then get what is left (`watch.py`), the run
 continues without engines that no longer fit, as long as there is one, and trainers keep their
@@ -59,7 +60,8 @@ class Placement:
     `threads_per_trainer` is what a trainer really uses: on CPUs more than it reserves, since
     engines idle meanwhile. `engines_sleep`: engines free their GPU memory while trainers train.
     `resource` is the custom Ray resource of the nodes that both are restricted to. Engines on CPUs
-    use the `core_share` of their node.
+    use the `core_share` of their node. In `short_cycles` verifiers live from cycle to cycle, and so
+    do trainers if `trainers_stay`.
     """
 
     engines: int
@@ -72,6 +74,8 @@ class Placement:
     engines_sleep: bool = False
     resource: str | None = None
     core_share: float = 1.0
+    short_cycles: bool = False
+    trainers_stay: bool = False
 
     @property
     def steering(self) -> dict[str, float]:
@@ -123,6 +127,7 @@ def place(
     most_trainers: float = inf,
     overlap: bool = False,
     trains: bool = True,
+    short_cycles: bool = False,
 ) -> Placement:
     """Engines and trainers that fit `cluster`, with CPUs left for verifiers.
 
@@ -131,6 +136,7 @@ def place(
     no more than `most_trainers`. On CPUs there is one of each. `layout`: 'auto' is colocated if
     that uses every GPU with one engine and at most one trainer, and without `overlap`, with which
     engines and verifiers work while trainers do. Unless the run `trains`, engines have all GPUs.
+    With `short_cycles` trainers and verifiers keep their CPUs while the others work.
     Raises ResourceError naming the setting to change.
     """
     if cluster.cpus < 1:
@@ -170,7 +176,9 @@ def place(
                 f"{needed} GPUs, Ray has {cluster.gpus:g}: lower rollout.engines, "
                 f"rollout.tensor_parallel or train.workers{other}"
             )
-    cpus_per_trainer = _cpus_each(cluster, _beside_share(overlap), trainers, trainer_gpus)
+    share = _beside_share(overlap or short_cycles)
+    cpus_per_trainer = _cpus_each(cluster, share, trainers, trainer_gpus)
+    threads = cpus_per_trainer / (_BESIDE_SHARE if overlap else share)
     return Placement(
         engines=engines,
         cpus_per_engine=_cpus_each(cluster, _ENGINE_SHARE, engines, engine_gpus),
@@ -178,10 +186,11 @@ def place(
         trainers=trainers,
         cpus_per_trainer=cpus_per_trainer,
         gpus_per_trainer=trainer_gpus,
-        threads_per_trainer=max(1, min(cluster.local_cores, int(cpus_per_trainer / _BESIDE_SHARE))),
+        threads_per_trainer=max(1, min(cluster.local_cores, int(threads))),
         engines_sleep=0 < engine_gpus < 1,
         # Threads that share a core with a trainer's keep all others of their engine waiting.
         core_share=0.5 if overlap and trains and not engine_gpus else 1.0,
+        short_cycles=short_cycles,
     )
 
 

@@ -215,7 +215,8 @@ class Sample(Row):
 
     The other fields count generated tokens only: `num_tokens`, `logprob_sum` (nats, under the
     sampling policy) and, if the run keeps them, `token_ids` and `logprobs`. `parent` is the
-    `sample_id` of the answer that this one repairs.
+    `sample_id` of the answer that this one repairs. `prompt_ids`, the tokens that the model was
+    given, are kept with `token_ids`.
     """
 
     sample_id: str
@@ -231,6 +232,7 @@ class Sample(Row):
     token_ids: list[int] | None = None
     logprobs: list[float] | None = None
     parent: str | None = None
+    prompt_ids: list[int] | None = None
 
 
 class Repair(Row):

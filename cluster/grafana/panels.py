@@ -285,6 +285,15 @@ ROWS: dict[str, tuple[Panel, ...]] = {
             "Should be flat within a training. Falling: the node swaps, or others use it.",
             (Ask(mean("train_tokens_per_s"), "{{run}} {{stage}} {{cycle}}"),),
             "suffix: /s",
+            width=6,
+        ),
+        Panel(
+            "Clipped fraction",
+            "Tokens whose ratio was clipped; none with one step a cycle. If it is high, make fewer "
+            "steps on the same samples, or lower the learning rate.",
+            (Ask(mean("train_clipped_fraction"), "{{run}} {{stage}} {{cycle}}"),),
+            "percentunit",
+            width=6,
         ),
         Panel(
             "Steps",
@@ -294,6 +303,7 @@ ROWS: dict[str, tuple[Panel, ...]] = {
                 Ask(mean("train_seconds"), "{{run}} {{stage}} {{cycle}} seconds of the last"),
             ),
             dashed="seconds",
+            width=6,
         ),
         Panel(
             "Memory of rank 0",
@@ -301,6 +311,7 @@ ROWS: dict[str, tuple[Panel, ...]] = {
             "lower train.micro_batch_size or train.max_length.",
             (Ask(mean("train_memory_mb"), "{{run}} {{stage}} {{cycle}}"),),
             "mbytes",
+            width=6,
         ),
     ),
     "What came of it": (

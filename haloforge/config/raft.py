@@ -125,6 +125,11 @@ class RaftSettings(Section):
         return cycle % self.eval_every == 0 or cycle == self.cycles
 
     @property
+    def side_by_side(self) -> bool:
+        """Whether trainers and verifiers live at the same time."""
+        return self.overlap or self.problems_per_cycle is not None
+
+    @property
     def passes(self) -> float | None:
         """Passes over a cycle's samples; None if `train.epochs` decides."""
         return self.epochs or (1 if self.problems_per_cycle else None)

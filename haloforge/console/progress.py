@@ -32,7 +32,7 @@ class Report:
         self._live = live
         self._tree = Tree()
         self._display: Display | None = None
-        self._held = False
+        self._held = self._brief = False
         self._aside: int | None = None
         self._failures, self._throttle = 0, Throttle(kinds=1)
 
@@ -40,6 +40,21 @@ class Report:
         """Prints and logs one line."""
         LOGGER.info("%s", line)
         self.point_to(line)
+
+    def detail(self, line: str) -> None:
+        """As `say`, for a line that every cycle has: within `briefly` it is only logged."""
+        LOGGER.info("%s", line)
+        if not self._brief:
+            self.point_to(line)
+
+    @contextmanager
+    def briefly(self, brief: bool = True) -> Iterator[None]:
+        """If `brief`, details and the ends of stages are not printed until the block ends."""
+        before, self._brief = self._brief, brief
+        try:
+            yield
+        finally:
+            self._brief = before
 
     def warn(self, line: str) -> None:
         """Prints one line and logs it as a warning."""
@@ -92,7 +107,7 @@ class Report:
     @contextmanager
     def stage(self, name: str, total: int | None, unit: str) -> Iterator[Stage]:
         """Shows count, rate and time left of `total` units (None: unknown) until the block ends."""
-        stage = Stage(name, total, unit, None if self._is_live else self._print)
+        stage = Stage(name, total, unit, None if self._is_live else self._print, self._brief)
         node = self._tree.current
         free = node.progress is None or node.progress.ended
         fits = node.takes_progress and free and not node.children and node is not self._tree.root
@@ -122,7 +137,7 @@ class Report:
         ended = [child for child in node.children if child.ended is not None]
         if ended:
             ended[-1].result = text
-        if ended and not self._is_live:
+        if ended and not (self._is_live or self._brief):
             self._print(f"{ended[-1].path}: {text}")
 
     def reused(self) -> None:
@@ -173,7 +188,7 @@ class Report:
     def _print_end(self, node: Node) -> None:
         """In plain output, prints the duration and result of a stage, unless its progress did."""
         seconds = node.seconds(time.monotonic())
-        printed = node.progress is not None and not node.result
+        printed = self._brief or (node.progress is not None and not node.result)
         if not self._is_live and not printed and (node.result or seconds >= _WORTH_A_LINE_S):
             parts = (f"{node.path}: took {duration(seconds)}", node.told())
             self._print(", ".join(filter(None, parts)))

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 
 _PLAIN_SECONDS = 15.0
+_BRIEF_SECONDS = 300.0
 _RATE_SECONDS = 120.0
 _NOTE_SECONDS = 0.5
 _NOTHING_SECONDS = 0.1
@@ -15,16 +16,22 @@ class Stage:
     """The progress of one stage in units; made by `Report.stage`.
 
     `tell` prints a line now and then where there is no live display. `note` is shown beside the
-    fact while the stage runs, and may be set at any time.
+    fact while the stage runs, and may be set at any time. If `brief`, lines are rare and none is
+    printed at the end.
     """
 
     def __init__(
-        self, name: str, total: int | None, unit: str, tell: Callable[[str], None] | None = None
+        self,
+        name: str,
+        total: int | None,
+        unit: str,
+        tell: Callable[[str], None] | None = None,
+        brief: bool = False,
     ) -> None:
         self.name, self.total, self.unit = name, total, unit
         self.done, self.fact, self.note = 0, "", ""
         self.ended = self.resumed = False
-        self._print = tell
+        self._print, self._brief = tell, brief
         self._began = self._printed = self._rate_since = time.monotonic()
         # (time, units done) over the last minutes, so that start-up does not count in the rate.
         # Sampled, since units may come by the thousand a second.
@@ -47,7 +54,9 @@ class Stage:
             self._recent.append((now, self.done))
             while now - self._recent[0][0] > _RATE_SECONDS and len(self._recent) > 2:
                 self._recent.popleft()
-        if self._print and now - self._printed >= _PLAIN_SECONDS:
+        if self._print and now - self._printed >= (
+            _BRIEF_SECONDS if self._brief else _PLAIN_SECONDS
+        ):
             self._printed = now
             text = f"{duration(now - self._began)} so far"
             if rate := self.rate(now):
@@ -77,7 +86,7 @@ class Stage:
 
     def tell_end(self) -> None:
         """Prints the last line, where lines are printed."""
-        if self._print:
+        if self._print and not self._brief:
             self._print(self._line(f"took {duration(time.monotonic() - self._began)}"))
 
     def _line(self, text: str) -> str:

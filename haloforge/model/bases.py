@@ -2,6 +2,7 @@
 
 import hashlib
 import json
+import os
 import re
 import sys
 from contextlib import nullcontext
@@ -28,6 +29,7 @@ BUNDLED = "smollm2-135m"
 BUNDLED_HUB_ID = "HuggingFaceTB/SmolLM2-135M-Instruct"
 BUNDLED_REVISION = "12fd25f77366fa6b3b4b768ec3050bf629380bac"
 _PATTERNS = ["*.json", "*.safetensors", "*.model", "*.txt", "*.jinja", "README.md"]
+_CACHED_BYTES = 2**25  # a smaller file is hashed faster than the cache is written
 _OTHER_FORMS = ["*/*", "consolidated*"]  # the same weights in other formats
 _HUB_ID = re.compile(r"[\w-][\w.-]*/[\w.-]+(@[\w./-]+)?", re.ASCII)
 _COMMIT = re.compile(r"[0-9a-f]{40}")
@@ -178,8 +180,8 @@ def same_form(one: Base, other: Base) -> bool:
 def files_digest(folder: Path) -> str:
     """Digest of the names and contents of a model's or adapter's weights, config and tokenizer.
 
-    Caches the digest of each file by path, size and modification time, so that large weights are
-    read once.
+    Caches the digest of each large file by path, size and modification time, so that it is read
+    once.
     """
     paths = sorted(
         path
@@ -189,15 +191,18 @@ def files_digest(folder: Path) -> str:
     )
     cache_file = cache_folder() / "digests.json"
     cache = peek_record(cache_file)
-    known = len(cache)
     parts: list[str] = []
+    new: dict[str, str] = {}
     for path in paths:
         stat = path.stat()
         key = f"{path.resolve()}:{stat.st_size}:{stat.st_mtime_ns}"
-        if key not in cache:
+        if (found := cache.get(key)) is None:
             with path.open("rb") as handle:
-                cache[key] = hashlib.file_digest(handle, "sha256").hexdigest()
-        parts += [path.name, cache[key]]
-    if len(cache) != known:
-        write_atomic(cache_file, json.dumps(cache, indent=0))
+                found = hashlib.file_digest(handle, "sha256").hexdigest()
+            if stat.st_size >= _CACHED_BYTES:
+                new[key] = found
+        parts += [path.name, found]
+    if new:  # without deleted files, of which a long run leaves one for each step
+        kept = {key: cache[key] for key in cache if os.path.exists(key.rsplit(":", 2)[0])}  # noqa: PTH110
+        write_atomic(cache_file, json.dumps(kept | new, indent=0))
     return digest(*parts)

@@ -3,6 +3,7 @@
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -89,9 +90,14 @@ class Update:
 
     def change(self, name: str, rows: int | None = None) -> "Tensor":
         """What is added to the matrix `name`, or to its first `rows`, in fp32."""
-        with safe_open(self.adapter / ADAPTER, "pt") as file:
-            a, b = (file.get_tensor(self.layers[name] + part).float() for part in (LORA_A, LORA_B))
-        return (b[:rows] @ a).mul_(self.scale)
+        a, b = (self._matrices[self.layers[name] + part].float() for part in (LORA_A, LORA_B))
+        return (b[:rows] * self.scale) @ a
+
+    @cached_property
+    def _matrices(self) -> "dict[str, Tensor]":
+        from safetensors.torch import load_file
+
+        return load_file(self.adapter / ADAPTER)
 
     def kept(self, dtype: str) -> float:
         """The fraction of the update that is left when the merged weights are rounded to `dtype`,

@@ -14,6 +14,7 @@ from haloforge.model.accelerator import choose_accelerator
 from haloforge.model.architecture import config_in
 from haloforge.model.layout import INDEX, WEIGHTS, tensor_files
 from haloforge.model.lora import Update
+from haloforge.model.rounding import round_stochastically
 from haloforge.model.tokenizer import load_tokenizer
 from haloforge.store.layout import TRAINED_ON
 
@@ -32,7 +33,7 @@ def merge(base: Path, adapter: Path, folder: Path, dtype: str) -> None:
     folder.mkdir(parents=True, exist_ok=True)
     with _all_cores():
         if update.complete:
-            _write_shards(_merged_tensors(base, update, dtype), folder)
+            _write_shards(merged_tensors(base, update, dtype), folder)
             _copy_configuration(base, folder, dtype)
         else:
             _merge_with_peft(base, adapter, folder, dtype)
@@ -63,9 +64,12 @@ def _all_cores() -> Iterator[None]:
         torch.set_num_threads(before)
 
 
-def _merged_tensors(base: Path, update: Update, dtype: str) -> Iterator[tuple[str, "Tensor"]]:
+def merged_tensors(
+    base: Path, update: Update, dtype: str, unbiased: bool = False
+) -> Iterator[tuple[str, "Tensor"]]:
     """Each tensor of the merged model. Tensors that the base keeps in fp32 beside matrices in a
-    shorter type, such as a router's bias, stay in fp32."""
+    shorter type, such as a router's bias, stay in fp32. If `unbiased`, sums are rounded to bfloat16
+    by `round_stochastically`."""
     import torch
 
     target = getattr(torch, dtype)
@@ -76,7 +80,9 @@ def _merged_tensors(base: Path, update: Update, dtype: str) -> Iterator[tuple[st
         with safe_open(path, "pt") as file:
             tensor = file.get_tensor(name)
         if name in update.targets:
-            tensor = update.change(name).add_(tensor).to(target)
+            exact = update.change(name).add_(tensor)
+            at_random = unbiased and target == torch.bfloat16
+            tensor = round_stochastically(exact) if at_random else exact.to(target)
         elif tensor.dtype == usual:
             tensor = tensor.to(target)
         yield name, tensor

@@ -4,6 +4,7 @@ A node fetches its own copy once, from object storage or by the name of the base
 another node may hold other weights, so digests are compared.
 """
 
+import shutil
 import socket
 from collections.abc import Mapping
 from contextlib import suppress
@@ -84,3 +85,12 @@ def on_this_node(policy: Policy) -> Policy:
     """`policy` with this node's folders."""
     adapter = policy.adapter and places_of(policy).here(policy.adapter)
     return replace(policy, base=base_on_this_node(policy.base), adapter=adapter)
+
+
+def delete_copies(digest: str) -> None:
+    """Deletes what this node has cached of the policy with this digest: its download from object
+    storage, and its adapter with renamed layers. A long run would leave one for each step."""
+    for kind in ("models", "adapters"):
+        with suppress(OSError):  # there is none, or another engine of the node was faster
+            gone = (cache_folder() / kind / digest).rename(cache_folder() / kind / f".{digest}.old")
+            shutil.rmtree(gone)

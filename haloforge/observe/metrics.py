@@ -61,6 +61,7 @@ METRICS = {
     "haloforge_train_eval_loss": _held("Nats per token on held-out rows"),
     "haloforge_train_lr": _held("Learning rate of the last step"),
     "haloforge_train_grad_norm": _held("Norm of the gradient before clipping"),
+    "haloforge_train_clipped_fraction": _held("Fraction of tokens whose ratio was clipped"),
     "haloforge_train_tokens_per_s": _held("Trained tokens a second, of the last step"),
     "haloforge_train_seconds": _held("Seconds of the last step"),
     "haloforge_train_memory_mb": _held("Peak memory of rank 0, in MiB"),

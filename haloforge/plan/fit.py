@@ -55,7 +55,7 @@ def plan_on(nodes: list[Node], settings: Settings, measured: Path | None = None)
     where the model's shape is unknown or `memory_of` refuses it."""
     placement = placed(cluster_of(nodes), settings)
     seats = seat(nodes, placement)
-    judges = fleet_of(nodes, settings.verify, settings.raft.overlap)
+    judges = fleet_of(nodes, settings.verify, settings.raft.side_by_side)
     seat_verifiers(seats, judges, settings.verify)
     memory = memory_of(shape_of(settings), seats, placement, settings)
     rates = with_computed(rates_of(settings, measured), settings, placement, memory)

@@ -14,7 +14,7 @@ from haloforge.placement import Placement
 from haloforge.plan.nodes import Seats
 from haloforge.plan.shape import Shape
 from haloforge.rollout.swap import prefers_lora
-from haloforge.rollout.vllm_engine import CPU_KV_CACHE_GB, lora_capacity
+from haloforge.rollout.vllm_engine import CPU_KV_CACHE_GB, VLLM_SHARE, lora_capacity
 from haloforge.train.deepspeed_config import deepspeed_config
 from haloforge.train.deepspeed_json import read_deepspeed
 from haloforge.train.estimate import trainer_memory
@@ -26,7 +26,6 @@ Items = dict[str, float]
 _CUDA_ENGINE = 2.0 * GB  # context, workspaces of kernels, NCCL, captured graphs
 _CUDA_ASLEEP = 2.0 * GB  # what of these a sleeping engine keeps
 _CUDA_TRAINER = 2.0 * GB  # context, workspaces, NCCL, what the allocator cannot use
-VLLM_SHARE = 0.92  # vLLM's default share of a GPU
 # Tokens and sequences of one step of vLLM's offline class, by its defaults: more on GPUs of 70 GB
 # (but an A100).
 _STEP_TOKENS, _STEP_TOKENS_LARGE, _LARGE_GB = 8192, 16384, 70
@@ -60,7 +59,15 @@ def max_num_seqs(settings: Settings, gpu_memory_gb: float) -> int:
     return settings.rollout.max_num_seqs or usual
 
 
-def engine_gpu(shape: Shape, settings: Settings, gpu_memory_gb: float) -> Items:
+def resting_trainer(shape: Shape) -> float:
+    """Bytes that a trainer keeps on its GPU while an engine uses it: CUDA's own, and the adapter
+    with its gradients, fp32 copies and moments."""
+    return _CUDA_TRAINER + 16.0 * shape.size.trained
+
+
+def engine_gpu(
+    shape: Shape, settings: Settings, gpu_memory_gb: float, placement: Placement | None = None
+) -> Items:
     """Bytes on each GPU of an engine. The KV cache is `rollout.kv_cache_gb`, or else what vLLM
     would take, which is negative where the rest does not fit."""
     rollout, size = settings.rollout, shape.size
@@ -73,6 +80,8 @@ def engine_gpu(shape: Shape, settings: Settings, gpu_memory_gb: float) -> Items:
     items["activations"] = tokens * width * (4 * size.hidden + 3 * size.intermediate / parts)
     items["logits"] = max_num_seqs(settings, gpu_memory_gb) * size.vocabulary * (width + 8)
     items["CUDA and vLLM"] = _CUDA_ENGINE
+    if placement and placement.trainers_stay and placement.engines_sleep:
+        items["resting trainer"] = resting_trainer(shape)
     left = gpu_memory_gb * VLLM_SHARE * GB - sum(items.values())
     return {**items, "KV cache": rollout.kv_cache_gb * GB if rollout.kv_cache_gb else left}
 
@@ -167,6 +176,10 @@ def host(
     if not on_gpu:
         always["engines' weights"] = engines * weights
         always["KV cache"] = engines * (settings.rollout.kv_cache_gb or CPU_KV_CACHE_GB) * GB
+    if placement.trainers_stay:
+        always.update({name: trainers * taken for name, taken in trainer.items()})
+        if placement.engines_sleep:
+            always["weights of resting trainers"] = trainers * size * 2.0
     unmerged = _unmerged(shape, settings, on_gpu)
     swap = dict(always)
     if engines and settings.train.use_lora and not unmerged:

@@ -2,7 +2,7 @@
 
 import os
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import groupby
 from math import inf
 
@@ -86,7 +86,8 @@ def placed(cluster: Cluster, settings: Settings, trains: bool = True) -> Placeme
     per_node = max(cluster.node_gpus, default=0)
     if train.zero_stage == 3 and per_node > 1:
         most = per_node  # each micro-batch gathers the whole model, which is slow between nodes
-    return place(
+    short_cycles = settings.raft.problems_per_cycle is not None
+    found = place(
         cluster,
         rollout.engines,
         rollout.tensor_parallel,
@@ -95,7 +96,12 @@ def placed(cluster: Cluster, settings: Settings, trains: bool = True) -> Placeme
         most,
         settings.raft.overlap,
         trains,
+        short_cycles,
     )
+    # Only a frozen base that is not sharded can leave a GPU that an engine needs.
+    can_rest = train.use_lora and train.zero_stage < 3
+    stay = trains and short_cycles and (can_rest or not found.engines_sleep)
+    return replace(found, trainers_stay=stay)
 
 
 def fleet_of(nodes: Sequence[Node], settings: VerifySettings, overlap: bool = False) -> Fleet:

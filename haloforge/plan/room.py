@@ -7,9 +7,10 @@ from haloforge.config import Settings
 from haloforge.errors import InputError
 from haloforge.placement import Placement
 from haloforge.plan import memory
-from haloforge.plan.memory import GB, PROCESS_GB, VLLM_SHARE, Host, Items
+from haloforge.plan.memory import GB, PROCESS_GB, Host, Items
 from haloforge.plan.nodes import Seats
 from haloforge.plan.shape import Shape
+from haloforge.rollout.vllm_engine import VLLM_SHARE
 from haloforge.train.settings import TrainSettings
 
 
@@ -46,7 +47,7 @@ def memory_of(
     _check_shape(shape, settings)
     gpus = [place.node.gpu_memory_gb for place in seats if place.node.gpus]
     gpu_gb = min(gpus, default=0.0)
-    engine = memory.engine_gpu(shape, settings, gpu_gb) if gpus else None
+    engine = memory.engine_gpu(shape, settings, gpu_gb, placement) if gpus else None
     train = memory.tuned_for_gpu(shape, settings, placement, gpu_gb) if gpus else settings.train
     tuned = settings.model_copy(update={"train": train})
     trainer, in_host = memory.trainer_gpu(shape, tuned, placement)

@@ -2,10 +2,9 @@
 
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import asdict, dataclass
 from functools import partial
-from itertools import islice
 from pathlib import Path
 from typing import Any
 
@@ -15,22 +14,29 @@ from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 from haloforge.config import save_settings
 from haloforge.config.raft import RaftSettings
 from haloforge.errors import HaloforgeError
-from haloforge.model.adapter import INFO_FILE, read_info
+from haloforge.model.adapter import INFO_FILE
 from haloforge.model.policy import Policy
 from haloforge.raft import difficulty
 from haloforge.raft.derived import as_begun, raft_objective, raft_sampling, raft_training
 from haloforge.raft.difficulty import Plan
-from haloforge.raft.health import FEW_STEPS, Health, warnings
+from haloforge.raft.health import FEW_STEPS
 from haloforge.raft.held_out import HeldOut
 from haloforge.raft.policies import Policies
 from haloforge.raft.rollouts import Rollouts
 from haloforge.raft.rounds import sizes
 from haloforge.raft.select import Selection, select
-from haloforge.raft.statistics import keep_record, record_skipped, write_statistics
+from haloforge.raft.statistics import (
+    Statistics,
+    keep_record,
+    record_skipped,
+    signs_of_collapse,
+    step_line,
+)
 from haloforge.raft.training_set import TrainingSet
 from haloforge.rollout.pool import call
 from haloforge.runtime.sampling import left_of
 from haloforge.runtime.session import Session
+from haloforge.runtime.staying import make_room_for_trainers, staying_workers
 from haloforge.runtime.update import check_trainable, is_trained, update_policy
 from haloforge.schema import Problem, digest
 from haloforge.store.clock import StageTimer
@@ -46,6 +52,7 @@ from haloforge.train.objectives import Objective, contents_of
 from haloforge.train.plan import StepPlan, learning_rate, warmup_steps
 from haloforge.train.settings import NOT_LEARNED, TrainSettings
 
+_STATISTICS_S = 30.0  # between two writes of that file, in short cycles
 # In a run's identity even at their defaults, as the first release had them.
 _ALWAYS_IDENTITY = {"samples_per_prompt", "reward_threshold", "keep_top_percent"}
 # Not in it: in the identity by their contents instead, or without effect on the training data.
@@ -78,38 +85,59 @@ def raft(session: Session, policy: Policy, output: Path, fresh: bool = False) ->
             held_out.score(policy, 0)
         session.report.say(run.cost())
         policies = Policies(RunFolder(output), policy)
-        for cycle in cycles:
-            if policies.was_deleted(cycle):
-                held_out.score(None, cycle)
-                session.report.reused()
-                continue
-            folder = CycleFolder(output, cycle)
-            clock = StageTimer(folder.samples / SECONDS, partial(_phase, session, cycle))
-            policies.archive_if_corrupt(cycle, session.report)
-            if folder.is_skipped or is_trained(folder.adapter):
-                session.report.reused()
-            else:
-                run.learn(policies, cycle, clock, began)
-            policy = policies.of(cycle)
-            keep_record(folder)
-            clock.time("evaluate", partial(held_out.score, policy, cycle))
-            if cycle >= policies.newest:  # else these are already ahead of this cycle
-                held_out.link_best()
-                write_statistics(run.output, cycle, held_out.scores)
-                best = held_out.best.cycle if held_out.scores else 0
-                policies.delete_older(chosen.keep_adapters, best)
-            session.observer.ended(f"cycle {cycle}")
-            # A run that went on from here has begun its next cycle, whatever the rule was then.
-            # Samples that were drawn ahead, by the policy before, tell nothing of that.
-            drawn = sampled_by(run.samples(cycle + 1)) == policy.digest
-            if not drawn and cycle >= policies.newest and held_out.stops(cycle):
-                break
+        short = chosen.problems_per_cycle is not None
+        statistics = Statistics(run.output, _STATISTICS_S if short else 0)
+        with (
+            closing(statistics),
+            staying_workers(session, run.samples_in_cycle),
+            session.report.briefly(short),
+        ):
+            for cycle in cycles:
+                if policies.was_deleted(cycle):
+                    held_out.score(None, cycle)
+                    session.report.reused()
+                    continue
+                folder = CycleFolder(output, cycle)
+                clock = StageTimer(folder.samples / SECONDS, partial(_phase, session, cycle))
+                policies.archive_if_corrupt(cycle, session.report)
+                if is_done := folder.is_skipped or is_trained(folder.adapter):
+                    session.report.reused()
+                else:
+                    run.learn(policies, cycle, clock, began)
+                policy = policies.of(cycle)
+                keep_record(folder)
+                clock.time("evaluate", partial(held_out.score, policy, cycle))
+                if cycle >= policies.newest:  # else these are already ahead of this cycle
+                    held_out.link_best()
+                    record = statistics.add(cycle, held_out.scores)
+                    best = held_out.best.cycle if held_out.scores else 0
+                    policies.delete_older(cycle, chosen.keep_adapters, best)
+                    if short and not is_done:
+                        _report_step(session, record)
+                if not short:  # their report is written at intervals
+                    session.observer.ended(f"cycle {cycle}")
+                # A run that went on from here has begun its next cycle, whatever the rule was then.
+                # Samples that were drawn ahead, by the policy before, tell nothing of that.
+                drawn = sampled_by(run.samples(cycle + 1)) == policy.digest
+                if not drawn and cycle >= policies.newest and held_out.stops(cycle):
+                    break
         if not CycleFolder(output, cycle).last_trained().number:
             raise HaloforgeError(
                 f"raft: none of {cycle} cycles had anything to learn from: raise raft.cycles, or "
                 "name another --output and raise raft.samples_per_prompt or run sft first"
             )
         return policies.of(cycle)
+
+
+def _report_step(session: Session, record: dict[str, Any]) -> None:
+    chosen = session.settings.raft
+    line = step_line(record, chosen.cycles)
+    if record["adapter"]:
+        return session.report.say(line)
+    return session.report.warn(
+        f"{line}; warning: skipped, as it has too few samples to learn from "
+        f"(raft.min_samples={chosen.min_samples})"
+    )
 
 
 @contextmanager
@@ -133,12 +161,9 @@ class _Run(Rollouts):
         self.note_first_token(sampler, began, clock)
         selection = clock.time("select", partial(self.keep_best, sampler, cycle))
         if selection.rows < self.rules.min_samples:
-            self.session.report.warn(
-                f"raft cycle {cycle}: warning: skipped, as it has {selection.rows} samples to "
-                f"learn from (raft.min_samples={self.rules.min_samples}); the policy stays"
-            )
             facts = self.facts(plan, selection, cycle, sampler)
             return record_skipped(CycleFolder(self.output, cycle), policy, facts)
+        make_room_for_trainers(self.session)
         with self.ahead(policy, cycle + 1):
             return clock.time("train", partial(self.train, policy, plan, selection, cycle, sampler))
 
@@ -153,13 +178,13 @@ class _Run(Rollouts):
     def keep_best(self, policy: Policy, cycle: int) -> Selection:
         selection = self._select(cycle)
         counts = selection.summary()
-        self.session.report.say(
+        self.session.report.detail(
             f"raft cycle {cycle}: {counts['share_above_threshold']:.0%} of {selection.samples} "
             f"samples {_reach(self.rules)}, {counts['share_kept']:.0%} are kept "
             f"({_list(selection.kept_outcomes)}); dropped: {_list(selection.dropped)}"
         )
         if selection.repairs:
-            self.session.report.say(
+            self.session.report.detail(
                 f"raft cycle {cycle}: of {selection.repairs} repairs of failed answers "
                 f"{selection.repaired} succeed, {selection.kept_repairs} are kept"
             )
@@ -170,8 +195,9 @@ class _Run(Rollouts):
             )
         self.session.report.result(f"{selection.kept} kept")
         problems = self.epochs.problems_of(cycle)
+        counted = selection.judged, selection.solved
         rates = difficulty.record_rates(
-            self.output, cycle, problems, selection.judged, selection.solved, policy.digest
+            self.output, cycle, problems, *counted, policy.digest, is_new=self.rates.has_added
         )
         self.rates.add(cycle, rates)
         self.session.observer.selected(counts, asdict(selection.health))
@@ -181,27 +207,28 @@ class _Run(Rollouts):
         return selection
 
     def _select(self, cycle: int) -> Selection:
-        """Selects in a separate process on this node, as its memory grows with the samples."""
-        here = NodeAffinitySchedulingStrategy(ray.get_runtime_context().get_node_id(), soft=False)
-        name = f"select cycle {cycle}"
-        task = ray.remote(num_cpus=0, scheduling_strategy=here, name=name)(select)
+        """Selects in a separate process on this node, as its memory grows with the samples; but
+        in this one for short cycles."""
         settings = self.session.settings
         options = self.rules, settings.verify, settings.seed, self.objective
         problems = [_with_one_test(problem) for problem in self.epochs.problems_of(cycle)]
-        reference = task.remote(self.output.resolve(), cycle, problems, *options)
-        selection: Selection = call([reference], f"raft cycle {cycle}: selection stopped")[0]
+        arguments = self.output.resolve(), cycle, problems, *options
+        if self.rules.problems_per_cycle:
+            selection = select(*arguments)
+        else:
+            node = ray.get_runtime_context().get_node_id()
+            here = NodeAffinitySchedulingStrategy(node, soft=False)
+            task = ray.remote(num_cpus=0, scheduling_strategy=here, name=f"select cycle {cycle}")
+            failure = f"raft cycle {cycle}: selection stopped"
+            [selection] = call([task(select).remote(*arguments)], failure)
         for path in (selection.path.with_name(DROPPED), selection.path):
-            saved(path)  # the other process does not upload to object storage
+            saved(path)  # `select` does not upload to object storage
         return selection
 
     def warnings(self, selection: Selection, cycle: int) -> list[str]:
         """Warnings before the cycle trains: signs of a collapse, faulty tests, too few steps."""
-        records = (read_info(CycleFolder(self.output, n).recorded) for n in range(1, cycle))
-        counts = (each.training["selection"] for each in records)
-        known = (
-            Health(**each["health"]) for each in counts if each.get("health") and each["samples"]
-        )
-        lines = warnings([*islice(known, 1), selection.health]) if selection.samples else []
+        folder, short = CycleFolder(self.output, cycle), self.rules.problems_per_cycle is not None
+        lines = signs_of_collapse(folder, selection.health, short) if selection.samples else []
         if selection.faults:
             lines.append(f"{selection.faults}; fix them, or leave them out with raft.exclude")
         steps = StepPlan.of([1] * selection.rows, self.training).num_steps
@@ -213,7 +240,7 @@ class _Run(Rollouts):
                 "train.batch_size"
             )
         most, length = self.sampling.most_tokens, self.training.max_length
-        if most >= length:
+        if most >= length and (cycle == 1 or not short):
             lines.append(
                 f"answers may have {most:,} tokens, and training cuts them, with their prompts, at "
                 f"train.max_length={length:,}: raise that"
@@ -227,7 +254,7 @@ class _Run(Rollouts):
         own: dict[str, Any] = {"learning_rate": self.learning_rate(cycle)}
         steps = chosen.steps_per_cycle if chosen.problems_per_cycle else None
         if steps:  # the schedule runs over the cycles
-            size = -(-selection.rows // steps)
+            size = -(-self.samples_in_cycle // steps)  # at most; it decides the number of workers
             own |= {"schedule": "constant", "warmup_ratio": 0.0, "batch_size": size}
         tokenizer = self.session.tokenizer(policy.base)
         learned = f"that {_reach(chosen)}"

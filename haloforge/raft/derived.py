@@ -25,6 +25,8 @@ def raft_sampling(settings: Settings) -> Sampling:
                 "0, rollout.top_p=1 and rollout.top_k=0"
             )
         rollout = rollout.model_copy(update={"logprobs": True})
+    if settings.raft.problems_per_cycle:  # for the entropy, and to train on the sampled tokens
+        rollout = rollout.model_copy(update={"logprobs": True})
     if settings.raft.temperature_in_loss and not rollout.temperature:
         raise InputError("raft.temperature_in_loss needs a temperature above 0")
     return sampling_of(rollout)

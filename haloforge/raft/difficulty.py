@@ -6,6 +6,7 @@ are solved always or never teach nothing (Yu et al., arXiv 2503.14476, leave the
 
 import hashlib
 import json
+import os
 import shutil
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -151,9 +152,10 @@ def record_rates(
     judged: Iterable[int],
     solved: Iterable[int],
     policy: str,
+    is_new: bool = False,
 ) -> list[PassRate]:
     """Writes the pass rates of a cycle to the run's file, replacing any of the same cycle, and
-    returns them.
+    returns them. If the cycle `is_new` to the file, they are appended.
 
     `judged` and `solved` count the samples of each of `problems`; one without any gets no row.
     """
@@ -166,11 +168,18 @@ def record_rates(
     ]
     path, mark = run / PASS_RATES, f'"cycle": {cycle},'.encode()  # in a string quotes are escaped
     run.mkdir(parents=True, exist_ok=True)
-    with replacing(path) as file:
-        if path.is_file():
-            with path.open("rb") as earlier:  # not parsed: they grow with every cycle
-                file.writelines(line.rstrip() + b"\n" for line in earlier if mark not in line)
-        file.writelines(f"{json.dumps(asdict(r), ensure_ascii=False)}\n".encode() for r in rates)
+    lines = b"".join(f"{json.dumps(asdict(r), ensure_ascii=False)}\n".encode() for r in rates)
+    if is_new:  # `repair_rates` drops a line that a kill has cut
+        with path.open("ab") as appended:
+            appended.write(lines)
+            appended.flush()
+            os.fsync(appended.fileno())
+    else:
+        with replacing(path) as file:
+            if path.is_file():
+                with path.open("rb") as earlier:  # not parsed: they grow with every cycle
+                    file.writelines(line.rstrip() + b"\n" for line in earlier if mark not in line)
+            file.write(lines)
     saved(path)
     return rates
 
@@ -180,6 +189,8 @@ class LatestRates:
 
     def __init__(self) -> None:
         self._cycle, self._rates = 0, dict[str, PassRate]()
+        self.has_added = False
+        """Whether this process has recorded a cycle, so that the file has no later one."""
 
     def before(self, run: Path, cycle: int) -> Mapping[str, PassRate]:
         if cycle != self._cycle:
@@ -188,6 +199,7 @@ class LatestRates:
 
     def add(self, cycle: int, rates: Iterable[PassRate]) -> None:
         """Takes in what was recorded of `cycle`."""
+        self.has_added = True
         if cycle == self._cycle:
             self._rates.update((rate.problem_id, rate) for rate in rates)
             self._cycle += 1

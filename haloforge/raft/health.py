@@ -5,7 +5,8 @@ Rising rewards can hide that: one accepted program for every problem compiles we
 
 from array import array
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import astuple, dataclass
+from statistics import fmean
 from typing import Any
 
 import numpy as np
@@ -15,6 +16,8 @@ from haloforge.verify.answers import Answer
 Array = np.ndarray[Any, Any]
 FEW_STEPS = 10
 """A cycle with fewer optimizer steps gets a warning."""
+WINDOW = 10
+"""Short cycles are compared in means of this many, as each has few problems and other ones."""
 ENTROPY_FALL = 0.5
 CERTAIN = 0.25
 DUPLICATES, TRIVIAL = 0.5, 0.2
@@ -86,6 +89,14 @@ def _answer_entropy(problems: Array, distinct: Array, counts: Array) -> float | 
     if not several.any():
         return None
     return float((entropies[several] / np.log(samples[several])).mean())
+
+
+def mean_health(cycles: Sequence[Health]) -> Health:
+    """The mean of each statistic over the cycles that have it."""
+    columns = zip(*map(astuple, cycles), strict=True)
+    known = ([each for each in column if each is not None] for column in columns)
+    means: list[Any] = [fmean(values) if values else None for values in known]
+    return Health(*means)
 
 
 def warnings(cycles: Sequence[Health]) -> list[str]:

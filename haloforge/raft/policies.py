@@ -1,10 +1,11 @@
 """The policies of a run's cycles, whose older adapters may have been deleted."""
 
-from functools import lru_cache
+from functools import lru_cache, partial
 
 from haloforge.console.progress import Report
 from haloforge.errors import InputError
 from haloforge.model.adapter import read_info
+from haloforge.model.bases import resolve_base
 from haloforge.model.policy import Policy, resolve_policy
 from haloforge.store.layout import OPTIMIZER, RunFolder
 from haloforge.store.outputs import archive
@@ -17,7 +18,12 @@ class Policies:
 
     def __init__(self, run: RunFolder, start: Policy) -> None:
         self._run, self._start, self.newest = run, start, run.newest()
-        self._resolve = lru_cache(3)(resolve_policy)  # it reads all weights
+        # The first reads all weights, and the second asks the hub.
+        self._resolve = lru_cache(3)(
+            partial(resolve_policy, base_called=lru_cache(3)(resolve_base))
+        )
+        self._kept = run.trained()
+        self._with_state = self._kept.copy()
 
     def was_deleted(self, number: int) -> bool:
         """Whether the run went on from this cycle, and only its record is left."""
@@ -31,15 +37,20 @@ class Policies:
             raise InputError(f"{cycle.adapter} was deleted, but this command needs it: put it back")
         return self._resolve(str(cycle.adapter)) if cycle.number else self._start
 
-    def delete_older(self, keep: int | None, best: int) -> None:
-        """Deletes all but the `keep` newest adapters and that of cycle `best`, and all but the two
-        newest states of the optimizer: the newest adapter may have to be trained again."""
-        trained, spared = self._run.trained(), self._run.cycle(best).last_trained()
-        for cycle in trained[:-2]:
-            delete_folder(cycle.samples / OPTIMIZER)
-        for cycle in trained[:-keep] if keep else ():
+    def delete_older(self, number: int, keep: int | None, best: int) -> None:
+        """After cycle `number`, deletes all but the `keep` newest adapters and that of cycle
+        `best`, and all but the two newest states of the optimizer: the newest adapter may have to
+        be trained again."""
+        last, spared = (self._run.cycle(each).last_trained() for each in (number, best))
+        if last.number and last not in self._kept[-1:]:
+            self._kept.append(last)
+            self._with_state.append(last)
+        while len(self._with_state) > 2:
+            delete_folder(self._with_state.pop(0).samples / OPTIMIZER)
+        for cycle in self._kept[:-keep] if keep else ():
             if cycle != spared:
                 delete_folder(cycle.adapter)
+                self._kept.remove(cycle)
 
     def sampler(self, number: int) -> Policy:
         """The policy that samples for a cycle. Samples that were begun ahead are continued by the

@@ -48,11 +48,17 @@ class Rollouts:
     def samples(self, cycle: int) -> Path:
         return CycleFolder(self.output, cycle).samples
 
+    @property
+    def samples_in_cycle(self) -> int:
+        """The maximum number of samples of a cycle, with its repairs."""
+        rules = self.rules
+        problems = rules.problems_in_cycle(len(self.problems))
+        return problems * rules.samples_per_prompt * rules.attempts
+
     def cost(self) -> str:
         """A line that says what a cycle costs at most."""
         rules, longest = self.rules, self.sampling.most_tokens
-        problems = rules.problems_in_cycle(len(self.problems))
-        answers = problems * rules.samples_per_prompt * rules.attempts
+        answers = self.samples_in_cycle
         budget = f", or raft.budget={rules.budget}" if rules.budget else ""
         return (
             f"raft: a cycle generates at most {answers * longest:,} tokens ({answers:,} answers of "
@@ -65,7 +71,7 @@ class Rollouts:
         problems = self.epochs.problems_of(cycle)
         chosen = difficulty.plan(problems, rates, cycle, self.rules, self.epochs.epoch_of)
         if self.rules.curriculum != "none":
-            self.session.report.say(
+            self.session.report.detail(
                 f"raft cycle {cycle}: {len(chosen.problems)} problems to sample; {chosen.measured} "
                 f"measured before, {chosen.unmeasured} not; {chosen.resting_too_easy} rest as too "
                 f"easy, {chosen.resting_too_hard} as too hard"
@@ -101,7 +107,7 @@ class Rollouts:
         if rules.adaptive:
             drawn = sizes(folder, len(problems), rules)
             parts = ", ".join("{samples} to {problems:,} problems".format(**each) for each in drawn)
-            self.session.report.say(f"{title}: {len(drawn)} rounds of answers: {parts}")
+            self.session.report.detail(f"{title}: {len(drawn)} rounds of answers: {parts}")
         if rules.adaptive or rules.attempts > 1:  # or the last draw's passes would stand for all
             tokens = sum(map(generated_tokens, (folder, *later_attempts(folder))))
             self.session.report.result(f"{tokens:,} tokens drawn")

@@ -29,7 +29,7 @@ from haloforge.verify.settings import VerifySettings
 Array = np.ndarray[Any, Any]
 Columns = dict[str, Array]
 _STORED = ["sample_id", "problem_id", "cycle", "index", "policy", "completion", "token_ids"]
-_STORED += ["parent", "logprobs"]
+_STORED += ["parent", "logprobs", "prompt_ids"]
 
 
 @dataclass(frozen=True)
@@ -82,6 +82,7 @@ class Selection:
             del counts[name]
         counts["share_above_threshold"] = self.above_threshold / max(1, self.samples)
         counts["share_kept"] = self.kept / max(1, self.samples)
+        counts["pass_rate"] = int(self.solved.sum()) / max(1, int(self.judged.sum()))
         return counts
 
     def require(self, wanted: int, may_skip: bool = False) -> None:

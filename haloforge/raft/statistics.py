@@ -1,14 +1,18 @@
 """`raft_statistics.json`: a record for each cycle, from the files of the cycle."""
 
 import json
-from collections.abc import Sequence
+import time
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict
+from itertools import islice
 from pathlib import Path
 from typing import Any
 
+from haloforge.console.stages import duration
 from haloforge.model.adapter import AdapterInfo, read_info
 from haloforge.model.policy import Policy
 from haloforge.model.probe import stored_check
+from haloforge.raft.health import WINDOW, Health, mean_health, warnings
 from haloforge.raft.scores import Score
 from haloforge.runtime.sampling import engine_restarts
 from haloforge.schema import num_scored
@@ -21,6 +25,7 @@ from haloforge.store.shards import working_seconds
 _TRAINING = [
     *("rows", "dropped_rows", "steps", "loss_first", "loss_last", "trained_tokens", "seconds"),
 ]
+_STAGES = ("sample_and_verify", "select", "train", "evaluate")
 
 
 def keep_record(cycle: CycleFolder) -> None:
@@ -50,9 +55,35 @@ def record_skipped(cycle: CycleFolder, policy: Policy, facts: dict[str, Any]) ->
 
 def write_statistics(run: Path, cycles: int, scores: Sequence[Score]) -> None:
     """Writes the records of the first `cycles` cycles of the run in the folder `run`."""
-    by_cycle = {score.cycle: score for score in scores}
-    records = [record(run, cycle, by_cycle.get(cycle)) for cycle in range(1, cycles + 1)]
-    write_atomic(run / STATISTICS, json.dumps(records, indent=2) + "\n")
+    Statistics(run).add(cycles, scores)
+
+
+class Statistics:
+    """Keeps the file up to date during a run. It reads each cycle once, and writes the whole file
+    at most every `every_s` seconds and when it is closed."""
+
+    def __init__(self, run: Path, every_s: float = 0) -> None:
+        self._run, self._every_s = run, every_s
+        self._records: list[dict[str, Any]] = []
+        self._scores: Sequence[Score] = ()
+        self._written, self._due = 0, 0.0
+
+    def add(self, cycle: int, scores: Sequence[Score]) -> dict[str, Any]:
+        """Adds the cycles up to this one, which has ended, and returns its record."""
+        missing = range(len(self._records) + 1, cycle + 1)
+        self._records += [record(self._run, number, None) for number in missing]
+        self._scores = scores
+        if time.monotonic() >= self._due:
+            self.close()
+        return self._records[-1]
+
+    def close(self) -> None:
+        if self._written < len(self._records):
+            for score in self._scores:  # all may change, as they are over the same problems
+                if score.cycle:
+                    self._records[score.cycle - 1]["held_out"] = _held_out(score)
+            write_atomic(self._run / STATISTICS, json.dumps(self._records, indent=2) + "\n")
+            self._written, self._due = len(self._records), time.monotonic() + self._every_s
 
 
 def record(run: Path, cycle: int, score: Score | None) -> dict[str, Any]:
@@ -80,7 +111,8 @@ def record(run: Path, cycle: int, score: Score | None) -> dict[str, Any]:
         "generated_tokens": tokens,
         "tokens_per_second": _rate(tokens, worked + repairing),
         "programs_per_second": _rate(judged, worked),
-        "training": {name: training[name] for name in _TRAINING},
+        "training": {name: training[name] for name in _TRAINING}
+        | {name: training.get(name) for name in ("grad_norm", "clipped_fraction")},
         "engine_ratio": training.get("engine_ratio"),
         "policy_check": check and check.model_dump(),
         "seconds": {name: round(s, 2) for name, s in StageTimer(folder / SECONDS).seconds.items()},
@@ -89,14 +121,54 @@ def record(run: Path, cycle: int, score: Score | None) -> dict[str, Any]:
             "engine_restarts": engine_restarts(folder),
             "trainer_restarts": training["restarts"],
         },
-        "held_out": score
-        and {
-            "measure": score.measure,
-            "problems": score.result.problems,
-            "measures": {name: asdict(found) for name, found in score.result.measures.items()},
-        },
+        "held_out": score and _held_out(score),
         "warnings": training.get("warnings", []),
     }
+
+
+def _held_out(score: Score) -> dict[str, Any]:
+    return {
+        "measure": score.measure,
+        "problems": score.result.problems,
+        "measures": {name: asdict(found) for name, found in score.result.measures.items()},
+    }
+
+
+def signs_of_collapse(cycle: CycleFolder, now: Health, short: bool) -> list[str]:
+    """Warnings about a cycle whose health is `now`, against the start of its run."""
+
+    def recorded(first: int, end: int) -> Iterator[Health]:
+        for number in range(first, end):
+            counts = read_info(CycleFolder(cycle.run, number).recorded).training["selection"]
+            if counts.get("health") and counts["samples"]:
+                yield Health(**counts["health"])
+
+    end = cycle.number
+    if not short:
+        return warnings([*islice(recorded(1, end), 1), now])
+    if end % WINDOW or end == WINDOW or not (first := [*recorded(1, WINDOW + 1)]):
+        return []
+    last = [*recorded(end - WINDOW + 1, end), now]
+    lines = warnings([mean_health(first), mean_health(last)])
+    return [f"in means of {WINDOW} cycles, {line}" for line in lines]
+
+
+def step_line(found: Mapping[str, Any], cycles: int) -> str:
+    """A cycle's record in one line."""
+    selection, training = found["selection"], found["training"]
+    health = selection.get("health") or {}
+    figures = (
+        ("reward", selection.get("mean_reward"), ".3f"),
+        ("pass rate", selection.get("pass_rate"), ".1%"),
+        ("entropy", health.get("nats_per_token"), ".3f"),
+        ("length", health.get("mean_tokens"), ".0f"),
+        ("clipped", training.get("clipped_fraction"), ".1%"),
+        ("gradient norm", training.get("grad_norm"), ".3g"),
+    )
+    parts = [f"{name} {value:{form}}" for name, value, form in figures if value is not None]
+    seconds = sum(value for name, value in found["seconds"].items() if name in _STAGES)
+    parts += [f"trained on {training['rows']:,} of {selection['samples']:,}", duration(seconds)]
+    return f"raft cycle {found['cycle']}/{cycles}: {', '.join(parts)}"
 
 
 def _rate(number: float | None, seconds: float) -> float | None:

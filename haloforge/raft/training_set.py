@@ -1,8 +1,9 @@
 """A cycle's training data: `cycle_N/trained.parquet`, a row for each sample, by rank.
 
 Each row names the problem, policy and shard that it comes from. `form` is a digest of the answer
-(scan.py), `weight` its advantage (null: 1). `token_ids` and `logprobs` may be null. A repair also
-has the failed answer, `parent` with its program `answer`, and the `feedback` that it followed.
+(scan.py), `weight` its advantage (null: 1). `prompt_ids`, `token_ids` and `logprobs` may be null. A
+repair also has the failed answer, `parent` with its program `answer`, and the `feedback` that it
+followed.
 """
 
 import os
@@ -51,9 +52,11 @@ TRAINED_SCHEMA = pa.schema(
         ("parent", pa.string()),
         ("answer", pa.string()),
         ("feedback", pa.string()),
+        ("prompt_ids", pa.list_(pa.int32())),
     ]
 )
 _READ = ["problem_id", "completion", "weight", "token_ids", "logprobs", "answer", "feedback"]
+_READ += ["prompt_ids"]
 _GROUP_ROWS = 1024
 _HELD_GROUPS = 8
 _MOST_BUCKETS = 128
@@ -117,6 +120,7 @@ class TrainingSet(LazyRows[dict[str, Any]]):
             "messages": turns,
             "prefix": problem.prefix,
             "answer_start": start,
+            "prompt_ids": row["prompt_ids"],
             "token_ids": row["token_ids"],
             "logprobs": row["logprobs"],
             "end_of_turn": self._end_of_turn,

@@ -13,7 +13,7 @@ from typing import Any, NoReturn
 import ray
 
 from haloforge.errors import InfraError, ResourceError
-from haloforge.model.places import base_on_this_node, on_this_node
+from haloforge.model.places import base_on_this_node, delete_copies, on_this_node
 from haloforge.model.policy import Policy
 from haloforge.model.probe import PolicyCheck
 from haloforge.ray_internals import state
@@ -24,6 +24,7 @@ from haloforge.rollout.thinking import complete
 from haloforge.verify.blocks import REASONED
 
 _THROUGH_RESTARTS = -1  # Ray retries the call for as long as the actor is restarted
+_KEPT_COPIES = 4
 _TRAINER_ENDS_S, _WAKE_AGAIN_S = 30.0, 0.5
 
 
@@ -38,6 +39,7 @@ class EngineActor:
         self._spec = spec
         self._engine: Engine | None = None
         self._policy = self._checked = ""
+        self._taken: list[str] = []  # digests of policies
         self._in_flight = self._finished = 0
         self._request_s, self._counted_at = 0.0, time.monotonic()
         self._turn = asyncio.Lock()  # held during a swap, so that requests start in order
@@ -138,6 +140,10 @@ class EngineActor:
             await engine.take(here)
         await self._check_policy(here)
         self._policy = policy.digest
+        if self._spec.short_cycles and policy.digest not in self._taken:
+            self._taken.append(policy.digest)
+            if len(self._taken) > _KEPT_COPIES:  # not the first: the run may have started from it
+                await asyncio.to_thread(delete_copies, self._taken.pop(1))
         self._swap_seconds = time.monotonic() - began
         self._first_token_at, self._first_request = None, True
         return self._swap_seconds

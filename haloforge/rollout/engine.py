@@ -71,6 +71,8 @@ class EngineSpec:
     On a CPU it binds its threads to `cores`. If it `sleeps`, it can free its GPU's memory. Adapters
     of ranks up to `lora_rank` are applied beside the base's weights; 0 merges them. For each start
     `EngineActor` draws a new `seed`, and takes the `core_share` of the cores that fall to it.
+    It uses the fraction `left_to_trainers` less of its GPU's memory than it would alone. In
+    `short_cycles` it deletes its node's copies of earlier policies.
     """
 
     base: Base
@@ -81,6 +83,8 @@ class EngineSpec:
     lora_rank: int = 0
     cores: tuple[int, ...] = ()
     core_share: float = 1.0
+    left_to_trainers: float = 0.0
+    short_cycles: bool = False
 
 
 class Engine(Protocol):

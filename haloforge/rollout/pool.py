@@ -57,12 +57,13 @@ class EnginePool:
         stop_token_ids: Sequence[int],
         placement: Placement,
         lora_rank: int = 0,
+        left_to_trainers: float = 0.0,
     ) -> "EnginePool":
         """Starts the engines of `placement` with `base` and waits until all can generate.
 
-        With `rollout.policy_swap=lora` they accept adapters of ranks up to `lora_rank`. Raises
-        ResourceError where the model does not fit, InfraError where an engine dies or starts too
-        slowly.
+        With `rollout.policy_swap=lora` they accept adapters of ranks up to `lora_rank`. They leave
+        the fraction `left_to_trainers` of their GPUs' memory free. Raises ResourceError where the
+        model does not fit, InfraError where an engine dies or starts too slowly.
         """
         began = time.monotonic()
         engines = []
@@ -74,6 +75,8 @@ class EnginePool:
                 sleeps=placement.engines_sleep,
                 lora_rank=lora_rank if settings.policy_swap == "lora" else 0,
                 core_share=placement.core_share,
+                left_to_trainers=left_to_trainers,
+                short_cycles=placement.short_cycles,
             )
             options = actor_options(rank, settings, placement)
             engines.append(ray.remote(EngineActor).options(**options).remote(spec))

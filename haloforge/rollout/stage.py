@@ -308,6 +308,7 @@ def rollout(
     for answered in dispatch.answers(numbers["number"].to_pylist(), window, budget, patience_s):
         samples += [
             {**requests.sample(number), **answer, "sampling": sampling_json}
+            | {"prompt_ids": requests.prompt(number).token_ids if sampling.logprobs else None}
             for number, answer in answered
         ]
         if time.monotonic() >= send_at:
@@ -346,7 +347,8 @@ def rollout_stage(
         parts.append(ray.put(part))
         # Each proxy starts with another engine, or all would use the same few.
         tables.append(pa.table({"number": own, "part": np.full(len(own), place)}))
-    requests = ray.data.from_arrow(tables)
+    # Not `from_arrow`, whose task needs a whole free CPU: workers that stay may leave none.
+    requests = ray.data.from_blocks(tables)
     buffer_blocks(requests, _GROUPS_TO_FETCH)
     with warnings.catch_warnings():
         # Ray deprecates `max_retries`, but has no replacement for a single operator.

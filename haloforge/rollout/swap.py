@@ -4,7 +4,7 @@ from typing import NamedTuple
 
 from haloforge.model.lora import MIN_KEPT, Update, is_plain
 from haloforge.model.policy import Policy
-from haloforge.rollout.engine import computed_dtype
+from haloforge.rollout.engine import computed_dtype, engine_kind
 from haloforge.rollout.settings import RolloutSettings
 
 LORA_RANKS = (16, 32, 64, 128, 256, 320, 512)
@@ -26,6 +26,13 @@ def prefers_lora(settings: RolloutSettings, on_gpu: bool, adapters: bool = True)
     )
 
 
+def merges_in_memory(policy: Policy) -> bool:
+    """Whether vLLM on a CPU can add the policy's adapter to its base one matrix at a time."""
+    if policy.adapter is None or policy.quantised:
+        return False
+    return Update.of(policy.base.path, policy.adapter).complete
+
+
 def choose_swap(
     settings: RolloutSettings,
     policy: Policy,
@@ -36,8 +43,9 @@ def choose_swap(
     """How engines should be started for `policy`. `adapters_follow` says that they will get
     adapters later, and `supports_lora` that the engine can apply adapters to this base.
 
-    If merging would lose more than a tenth of the update, a GPU applies the adapter unmerged if it
-    can. Otherwise the engines compute in float32.
+    vLLM on a CPU rounds merged weights to bfloat16 at random, which keeps the update. If any other
+    merge would lose more than a tenth of it, a GPU applies the adapter unmerged if it can.
+    Otherwise the engines compute in float32.
     """
 
     def changed(**changes: str) -> RolloutSettings:
@@ -54,6 +62,9 @@ def choose_swap(
     if adapter is None or policy.quantised:
         return Swap(changed())
     dtype = computed_dtype(settings.dtype, not on_gpu, settings.upcast_on_cpu)
+    on_cpu_vllm = not on_gpu and engine_kind(settings) == "vllm"
+    if on_cpu_vllm and dtype == "bfloat16" and merges_in_memory(policy):
+        return Swap(changed())
     kept = Update.of(policy.base.path, adapter).kept(dtype)
     if kept >= MIN_KEPT:
         return Swap(changed())

@@ -28,7 +28,7 @@ from haloforge.rollout.engine import (
 from haloforge.rollout.lifetime import BIND_VARIABLE
 from haloforge.rollout.merged import weights_of
 from haloforge.rollout.settings import MAX_NUM_SEQS, Sampling
-from haloforge.rollout.swap import LORA_RANKS
+from haloforge.rollout.swap import LORA_RANKS, merges_in_memory
 from haloforge.rollout.vllm_failures import cause_in as cause_in
 from haloforge.rollout.vllm_failures import (
     is_of_the_model,
@@ -39,6 +39,7 @@ from haloforge.rollout.vllm_failures import (
 )
 
 CPU_KV_CACHE_GB = 1.0
+VLLM_SHARE = 0.92  # vLLM's default share of a GPU
 # vLLM refuses to start unless this share of the GPU is free. With a fixed size of the KV cache it
 # has no other effect.
 _ANY_SHARE = 0.01
@@ -187,8 +188,13 @@ class VllmEngine(Engine):
         if self._lora_rank:
             await self._take_adapter(policy)
             return
-        async with weights_of(policy, self.dtype) as folder:
-            await self._llm.collective_rpc("reload_weights", kwargs={"weights_path": str(folder)})
+        if self._on_cpu and merges_in_memory(policy):
+            arguments = str(policy.base.path), str(policy.adapter), self.dtype
+            await self._llm.collective_rpc("merge_adapter", args=arguments)
+        else:
+            async with weights_of(policy, self.dtype) as folder:
+                path = {"weights_path": str(folder)}
+                await self._llm.collective_rpc("reload_weights", kwargs=path)
         if self._on_cpu:
             await self._llm.collective_rpc("repack_experts")
         if not await self._llm.reset_prefix_cache():
@@ -310,8 +316,10 @@ def engine_arguments(spec: EngineSpec, on_cpu: bool) -> dict[str, Any]:
         **({"gpu_memory_utilization": _ANY_SHARE} if kv_cache_gb and not on_cpu else {}),
         **({"compilation_config": unfused} if settings.tensor_parallel > 1 else {}),
     }
+    if spec.left_to_trainers and not (kv_cache_gb or on_cpu):
+        arguments["gpu_memory_utilization"] = VLLM_SHARE - spec.left_to_trainers
     if on_cpu:
-        arguments["worker_extension_cls"] = "haloforge.rollout.cpu_experts.RepackExperts"
+        arguments["worker_extension_cls"] = "haloforge.rollout.cpu_weights.CpuWeights"
     if on_cpu and config.get("kv_lora_rank"):
         # Latent attention rotates a slice of each head, which the CPU's kernel misreads.
         arguments["compilation_config"] = {"custom_ops": ["-rotary_embedding"]}

@@ -30,6 +30,7 @@ from haloforge.rollout.stage import Requests, rollout_stage
 from haloforge.runtime.judging import ProcessDiedError, cause_of, judged_tables
 from haloforge.schema import Problem
 from haloforge.verify.own_sources import OwnSource
+from haloforge.verify.pool import Verifiers
 from haloforge.verify.problems import SharedProblems
 from haloforge.verify.settings import VerifySettings
 
@@ -54,6 +55,8 @@ class Pass:
     fleet: Fleet
     own: OwnSource | None
     """The custom verifier of `verify`, whose file other nodes may lack."""
+    staying: Verifiers | None = None
+    """Verifiers that outlive the pass, in place of a new `fleet`."""
 
     def judged(self, worked: Worked) -> JudgedTables:
         """The samples with their verdicts as they come; `worked` gets the verifiers' reports.
@@ -65,8 +68,9 @@ class Pass:
         names = self.requests.problems(self.numbers)
         needed = ray.put(SharedProblems({name: self.problems[name] for name in names}))
         sampled = rollout_stage(self.numbers, self.pool, self.requests, self.sampling, self.budget)
-        fleet, title = self.fleet, self.title
-        yield from judged_tables(self.verify, fleet, sampled, needed, title, worked, self.own)
+        yield from judged_tables(
+            self.verify, self.fleet, sampled, needed, self.title, worked, self.own, self.staying
+        )
 
     def _parts(self, count: int) -> "list[Pass]":
         """So many parts with their own engines and verifiers, or fewer."""
@@ -84,7 +88,8 @@ class Pass:
             least = max(1, (self.fleet.min_actors + place) // count)
             most = (self.fleet.max_actors + place) // count
             fleet = replace(self.fleet, min_actors=least, max_actors=most)
-            parts.append(replace(own, fleet=fleet, budget=budget))
+            staying = self.staying and self.staying.part(place, count)
+            parts.append(replace(own, fleet=fleet, budget=budget, staying=staying))
         return parts
 
 

@@ -18,13 +18,14 @@ from ray.exceptions import (
 
 from haloforge.console.progress import Stage
 from haloforge.errors import HaloforgeError, InfraError
-from haloforge.groups import JudgedTables, Worked, rows_in, tables_in
+from haloforge.groups import JudgedTables, Worked, blocks_in, rows_in, tables_in, tables_of
 from haloforge.observe.observer import Observer
 from haloforge.placement import Fleet
 from haloforge.runtime.session import Session
 from haloforge.runtime.watch import NodeWatch
 from haloforge.schema import Outcome
 from haloforge.verify.own_sources import OwnSource
+from haloforge.verify.pool import NoVerifierError, Verifiers
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.stage import verify_stage
 from haloforge.verify.stored import StoredSamples
@@ -160,20 +161,27 @@ def judged_tables(
     title: str,
     worked: Worked | None = None,
     own: OwnSource | None = None,
+    staying: Verifiers | None = None,
 ) -> JudgedTables:
-    """The groups of `samples` with their verdicts, in the order in which `fleet` judges them.
+    """The groups of `samples` with their verdicts, in the order in which `fleet` judges them, or
+    the verifiers that are `staying`.
 
     `problems` refers to the problems by id; `worked` gets the verifiers' reports; `own` is the
     custom verifier of the settings, for nodes without its file. Where the stage stops, raises the
     HaloforgeError that stopped it, or an InfraError that names the stage `title` (ProcessDiedError
     where a process or a node died).
     """
-    judged = verify_stage(samples, problems, settings, fleet, own)
+    if staying is None:
+        judged = tables_in(verify_stage(samples, problems, settings, fleet, own), worked)
+    else:
+        judged = tables_of(staying.judged(blocks_in(samples), problems), worked)
     with NodeWatch() as watch:
         try:
-            for tables in tables_in(judged, worked):
+            for tables in judged:
                 watch.came()
                 yield tables
+        except NoVerifierError:
+            raise ProcessDiedError(f"{title} stopped: no verifier is left; {_RESUMES}") from None
         except Exception as error:  # Ray Data's threads may raise anything when they are shut down
             if not watch.ended:
                 if isinstance(error, RayError):

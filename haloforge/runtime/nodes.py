@@ -313,4 +313,4 @@ def fleet_on(nodes: Sequence[Resources], settings: Settings) -> Fleet:
             if resource
             else "no node has a CPU for verifiers"
         )
-    return fleet(cpus, settings.verify, gpus, settings.raft.overlap)
+    return fleet(cpus, settings.verify, gpus, settings.raft.side_by_side)

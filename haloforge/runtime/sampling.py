@@ -97,7 +97,7 @@ def draw_and_judge(session: Session, draw: Draw) -> bool:
     verify = session.settings.verify.model_copy(update={"raw": True} if draw.raw else {})
     tested = any(verify.tests(problem) for problem in problems)
     if not tested:
-        session.report.say(f"{title}: {UNTESTED}")
+        session.report.detail(f"{title}: {UNTESTED}")
     for manifest in archive_corrupt(folder):
         session.report.say(f"{title}: {manifest} cannot be read; its samples are made anew")
     if lost := lost_ids(folder):
@@ -118,7 +118,7 @@ def draw_and_judge(session: Session, draw: Draw) -> bool:
         how_many, why = "all", ""
         if done.count < len(requests):
             how_many, why = f"{done.count} of", ", and the budget is used up"
-        session.report.say(f"{title}: {how_many} {len(requests)} samples are there already{why}")
+        session.report.detail(f"{title}: {how_many} {len(requests)} samples are there already{why}")
         session.report.reused()
         compact(folder)  # an earlier attempt may have been killed before it
         return done.count < len(requests)
@@ -135,7 +135,7 @@ def draw_and_judge(session: Session, draw: Draw) -> bool:
     pool = session.engines(draw.policy)
     checked = session.settings.rollout.check_policy and draw.policy.probe is not None
     if checked and not (draw.first or repairs) and (check := pool.policy_check()):
-        session.report.say(f"{title}: policy check: {check}")
+        session.report.detail(f"{title}: policy check: {check}")
         store_check(folder, check)
     wanted = (len(requests) - done.count) // _SAMPLES_OF_VERIFIER
     if wanted > 1 and session.placement.gpus_per_engine:  # Ray would add a third at a time
@@ -152,9 +152,12 @@ def draw_and_judge(session: Session, draw: Draw) -> bool:
         def sampled_and_judged() -> JudgedTables:
             most = pass_requests(pool)  # each repair has a prompt of its own, which is made here
             numbers = done.left(most if repairs else max(judging.PASS_ROWS, most))
-            fleet = session.fleet
+            fleet, own, staying = session.fleet, verify.own(), None
+            if session.verifier_pool and session.verifier_pool.settings == verify:
+                staying = session.verifier_pool.verifiers(fleet, own)
+                fleet = replace(fleet, min_actors=len(staying.actors))
             asked = title, numbers, requests, pool, draw.sampling, left, by_id, verify, fleet
-            return Pass(*asked, verify.own()).judged(counted(session, fleet))
+            return Pass(*asked, own, staying).judged(counted(session, fleet))
 
         # Not in a variable: an error would keep what Ray Data has open until Ray is gone.
         for samples, verdicts in in_passes(

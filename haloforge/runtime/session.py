@@ -16,7 +16,7 @@ from haloforge.console.progress import Report
 from haloforge.console.quiet import (
     native_stderr_to,
 )
-from haloforge.errors import ResourceError
+from haloforge.errors import InfraError, ResourceError
 from haloforge.model.bases import Base, same_form
 from haloforge.model.card import correct_card
 from haloforge.model.lora import is_plain
@@ -37,6 +37,12 @@ from haloforge.train.settings import NEEDS_OF_4BIT
 if TYPE_CHECKING:
     from transformers import PreTrainedTokenizerBase
 
+    from haloforge.train.pool import TrainerPool
+    from haloforge.verify.pool import VerifierPool
+
+_SMALL_GPU_GB = 24  # assumed if the size is not known
+_TOKENIZERS = 4
+
 
 class Session:
     """Ray for the length of a `with` block, which ends all that the session started.
@@ -46,7 +52,8 @@ class Session:
     as many as judging took so far: each new pool of them begins with so many. Unless it `trains`,
     all GPUs are for engines. `expected_rank` is the largest rank of the adapters that engines will
     be asked for, if known. `ran_out_of_memory` says that a trainer did, on its GPU. If a run
-    has begun in the folder `resumes`, the default model is the one that it began with.
+    has begun in the folder `resumes`, the default model is the one that it began with. In a run
+    of short cycles `trainer_pool` and `verifier_pool` keep their workers.
     """
 
     def __init__(self, settings: Settings, trains: bool = True) -> None:
@@ -61,6 +68,8 @@ class Session:
         self.expected_rank = 0
         self.ran_out_of_memory = False
         self.told_adapted = False
+        self.trainer_pool: TrainerPool | None = None
+        self.verifier_pool: VerifierPool | None = None
         self._trains = trains
         self._nodes = Nodes(settings, self.report, trains)
         self._pool: EnginePool | None = None
@@ -196,6 +205,8 @@ class Session:
         """The tokenizer of `base`, loaded once."""
         options = {**base.template_options, **self.settings.chat_template_kwargs}
         if (key := (base.digest, base.template, str(options))) not in self._tokenizers:
+            for old in [*self._tokenizers][:-_TOKENIZERS]:  # each fully trained model is a base
+                del self._tokenizers[old]
             self._tokenizers[key] = replace(base, template_options=options).tokenizer()
         return self._tokenizers[key]
 
@@ -214,15 +225,44 @@ class Session:
         elif policy.adapter is not None:
             self.check_memory(policy, "engines")  # it may be merged, where its base was not
         engines = len(self._pool.engines)
-        seconds = self._pool.set_policy(policy)
+        seconds = self._set_policy(self._pool, policy)
         if lost := engines - len(self._pool.engines):
             self.report.say(
                 f"engines: {lost} of {engines} died and are not restarted; the others go on"
             )
         self.observer.engines(self._pool)
         if seconds:
-            self.report.say(f"engines: loaded {policy.name} in {seconds:.1f} s, without a restart")
+            self.report.detail(
+                f"engines: loaded {policy.name} in {seconds:.1f} s, without a restart"
+            )
         return self._pool
+
+    def _set_policy(self, pool: EnginePool, policy: Policy) -> float:
+        """Wakes the engines with `policy`. If they fail beside resting trainers, memory is the
+        likely cause, so they get the GPUs to themselves from then on."""
+        try:
+            return pool.set_policy(policy)
+        except InfraError as error:
+            trainers = self.trainer_pool
+            if not (trainers and trainers.is_resting and pool.engines):
+                raise
+            self.report.warn(
+                f"engines: warning: {error}; trainers now end after each cycle, in case the "
+                "engines lacked their memory"
+            )
+            trainers.stays = False
+            trainers.stop()
+            return pool.set_policy(policy)
+
+    def _left_to_trainers(self, policy: Policy) -> float:
+        """The fraction of a GPU's memory that resting trainers keep."""
+        if not (self.placement.trainers_stay and self.placement.engines_sleep):
+            return 0.0
+        from haloforge.plan.memory import GB, resting_trainer  # imports torch
+        from haloforge.plan.shape import shape_at
+
+        resting = resting_trainer(shape_at(policy, self.settings))
+        return resting / GB / (self.gpu_memory_gb() or _SMALL_GPU_GB)
 
     def _stop_engines(self, pool: EnginePool) -> None:
         self.observer.engines(None)
@@ -256,8 +296,11 @@ class Session:
         """How engines should load `policy`."""
         if policy.digest not in self._swaps:
             trains_adapters = self._trains and self.settings.train.use_lora
+            rollout = self.settings.rollout
+            if policy.base.digest in self._without_vllm:
+                rollout = rollout.model_copy(update={"engine": "transformers"})
             self._swaps[policy.digest] = choose_swap(
-                self.settings.rollout,
+                rollout,
                 policy,
                 on_gpu=self.placement.gpus_per_engine > 0,
                 adapters_follow=trains_adapters or self.expected_rank > 0,
@@ -281,8 +324,8 @@ class Session:
 
     def _start_engines(self, policy: Policy) -> EnginePool:
         place, base, (rollout, reason) = self.placement, policy.base, self._swap(policy)
-        if base.digest in self._without_vllm:
-            rollout = rollout.model_copy(update={"engine": "transformers"})
+        if self.trainer_pool and not self.settings.raft.overlap:
+            self.trainer_pool.stop()  # trainers that began without engines may be in their places
         self.check_memory(policy, "engines")
         if reason:
             self.report.say(f"engines: {reason}")
@@ -290,7 +333,8 @@ class Session:
         self._lora_rank = max(self.settings.train.lora.rank, policy.lora_rank, self.expected_rank)
         stop_ids = end_of_turn_ids(self.tokenizer(base))
         try:
-            pool = EnginePool.start(base, rollout, stop_ids, place, self._lora_rank)
+            left = self._left_to_trainers(policy)
+            pool = EnginePool.start(base, rollout, stop_ids, place, self._lora_rank, left)
         except ResourceError as error:
             chosen = rollout.policy_swap == "lora" != self.settings.rollout.policy_swap
             if chosen and "does not support LoRA" in str(error):
@@ -301,6 +345,7 @@ class Session:
                 why = str(error).partition("; ")[0]
                 self.report.say(f"engines: {why}; transformers generates instead, more slowly")
                 self._without_vllm.add(base.digest)
+                self._swaps.clear()
             else:
                 raise
             return self._start_engines(policy)

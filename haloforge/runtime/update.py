@@ -20,7 +20,7 @@ from haloforge.placement import Placement
 from haloforge.plan.memory import tuned_for_gpu
 from haloforge.plan.shape import shape_at
 from haloforge.runtime.session import Session
-from haloforge.schema import Message
+from haloforge.schema import Message, digest
 from haloforge.store.layout import METRICS, OPTIMIZER, TENSORBOARD, training_folder
 from haloforge.store.run import delete_folder, move_durably, read_record, write_atomic
 from haloforge.tasks.chat import ensure_template
@@ -113,6 +113,7 @@ def update_policy(
                 (sampler.base.path, sampler.adapter) if sampler else None,
                 template,
                 moments,
+                session.trainer_pool,
             )
 
         fastest = tuned(session, policy, settings, place)
@@ -159,6 +160,8 @@ def update_policy(
     # Not before the policy is on the disk, as it could be made again from these.
     result.checkpoints.clear()
     shutil.rmtree(work)
+    if settings.use_lora:  # without asking the hub for the base again
+        return resolve_policy(str(target), lambda _: replace(policy.base, template_options={}))
     return resolve_policy(str(target))
 
 
@@ -181,11 +184,19 @@ def tuned(
     CPUs, for GPUs of unknown size, and after a trainer ran out of memory."""
     if not place.gpus_per_trainer or session.ran_out_of_memory:
         return settings
+    place = replace(place, trainers=settings.workers or place.trainers)
+    # Short cycles differ only in their learning rate, and are tuned once.
+    rate = {"learning_rate": settings.learning_rate}
+    pool, key = session.trainer_pool, digest(settings.model_dump(exclude={*rate}), place)
+    if pool and key in pool.tuned:
+        return pool.tuned[key].model_copy(update=rate)
     if (memory_gb := session.gpu_memory_gb()) is None:
         return settings
     whole = session.settings.model_copy(update={"train": settings})
-    place = replace(place, trainers=settings.workers or place.trainers)
-    return tuned_for_gpu(shape_at(policy, whole), whole, place, memory_gb)
+    fastest = tuned_for_gpu(shape_at(policy, whole), whole, place, memory_gb)
+    if pool:
+        pool.tuned[key] = fastest
+    return fastest
 
 
 def _begun_with(work: Path) -> int | None:

@@ -2,13 +2,11 @@
 
 import hashlib
 import json
-import math
 from array import array
-from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
-from itertools import chain, compress, islice
+from itertools import chain, islice
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -19,6 +17,9 @@ import pyarrow as pa
 from haloforge.errors import InfraError, InputError
 from haloforge.model.places import HERE, Places
 from haloforge.tasks import chat
+from haloforge.train.record import Record, record_of
+from haloforge.train.record import encode_sample as encode_sample
+from haloforge.train.record import learned_tokens as learned_tokens
 
 if TYPE_CHECKING:
     from transformers import PreTrainedTokenizerBase
@@ -88,7 +89,7 @@ class Examples:
 
 
 def encode_rows(
-    rows: Iterable[dict[str, Any]],
+    rows: Iterable[Record | dict[str, Any]],
     base_path: Path,
     max_length: int,
     cpus_per_task: float = 1,
@@ -174,7 +175,7 @@ def _shared(tokenizer: Any) -> Any:
     return ray.get(tokenizer)
 
 
-def _chunks(rows: Iterable[dict[str, Any]]) -> Iterator[pa.Table]:
+def _chunks(rows: Iterable[Record | dict[str, Any]]) -> Iterator[pa.Table]:
     """Tables of `number` and `row`, as JSON, since the rows' columns may differ."""
     numbered = enumerate(rows)
     while chunk := list(islice(numbered, _CHUNK_ROWS)):
@@ -198,90 +199,41 @@ def encode_chunk(
     encoded_rows: list[dict[str, Any]] = []
     for number, text in zip(*(chunk[name].to_pylist() for name in ("number", "row")), strict=True):
         row = json.loads(text)
-        learned: list[bool] = []
         try:
-            if "token_ids" in row:
-                learned = learned_tokens(tokenizer, row, thoughts)
-                encoded = encode_sample(tokenizer, row, max_length, learned, end_id)
+            if isinstance(row, list):  # as JSON has a Record
+                record = Record(*row).within(max_length)
             else:
-                how = row.get("answer_start", ""), row.get("last_only", False), thoughts
-                turns = row["messages"]
-                encoded = chat.encode_example(tokenizer, turns, max_length, *how, end_id=end_id)
+                record = record_of(tokenizer, row, max_length, thoughts, end_id)
         except (ValueError, KeyError) as error:
-            name = row.get("row_id", number + 1)
-            fault = f"training row {name}: field 'messages': {error}"
-            encoded_rows.append({"number": number, "fault": fault})
+            name = row.get("row_id", number + 1) if isinstance(row, dict) else number + 1
+            field = "field 'messages': " if isinstance(row, dict) else ""
+            encoded_rows.append({"number": number, "fault": f"training row {name}: {field}{error}"})
             continue
-        if encoded is None:
+        if record is None:
             continue
-        ids, num_trained = np.asarray(encoded.input_ids, np.int32), sum(encoded.trained)
-        sha = hashlib.sha256(ids.tobytes() + bytes(encoded.trained))
-        extra = {"weight": row.get("weight", 1.0)} | {n: row[n] for n in row.keys() & {"batch"}}
-        drawn = [*compress(row.get("logprobs") or [], learned)]
-        if drawn and not row.get("end_of_turn"):  # else they change nothing that is learned
-            extra["logprobs"] = drawn[:num_trained]
+        ids = np.asarray(record.tokens, np.int32)
+        sha = hashlib.sha256(ids.tobytes() + bytes(record.mask))
+        extra: dict[str, Any] = {"weight": record.weight}
+        if record.batch is not None:
+            extra["batch"] = record.batch
+        # With `end_of_turn` they are only compared, and change nothing that is learned.
+        if record.logprobs and not (isinstance(row, dict) and row.get("end_of_turn")):
+            extra["logprobs"] = record.logprobs
         if extra != {"weight": 1.0}:
             sha.update(json.dumps(extra).encode())
-        if drawn:
-            extra["logprobs"] = [*drawn, math.nan][:num_trained]
         encoded_rows.append(
             {
                 "number": number,
                 "length": len(ids),
-                "num_trained": num_trained,
+                "num_trained": sum(record.mask),
                 "digest": int.from_bytes(sha.digest()[:8], "little", signed=True),
                 "tokens": ids,
-                "trained": encoded.trained,
+                "trained": record.mask,
+                "logprobs": record.logprobs,
                 **extra,
             }
         )
     return pa.Table.from_pylist(encoded_rows, schema=_ENCODED)
-
-
-def encode_sample(
-    tokenizer: "PreTrainedTokenizerBase",
-    row: dict[str, Any],
-    max_length: int,
-    learned: Sequence[bool],
-    end_id: int | None = None,
-) -> chat.Encoded | None:
-    """The prompt (`prefix`, or `messages` and `answer_start`) and the `token_ids`, of which those
-    that are `learned` are trained on.
-
-    Without `logprobs`, and with `end_of_turn`, the end of turn is trained on too, also where a stop
-    string left it out. None where nothing is trained on: for an empty answer, or a prompt that
-    fills `max_length`.
-    """
-    if row["prefix"] is None:
-        prompt = chat.render_prompt(tokenizer, row["messages"], row["answer_start"])
-    else:
-        prompt = chat.encode_prefix(tokenizer, row["prefix"])
-    answer, ends = row["token_ids"], chat.end_of_turn_ids(tokenizer)
-    if not answer or len(prompt) >= max_length:
-        return None
-    whole = row.get("end_of_turn") or not row.get("logprobs")
-    if whole and answer[-1] not in ends:
-        answer, learned = [*answer, ends[0] if end_id is None else end_id], [*learned, True]
-    trained = ([False] * len(prompt) + [*learned])[:max_length]
-    return chat.Encoded((prompt + answer)[:max_length], trained) if any(trained) else None
-
-
-def learned_tokens(
-    tokenizer: "PreTrainedTokenizerBase", row: dict[str, Any], thoughts: bool
-) -> list[bool]:
-    """Which of the `token_ids` are trained on: without `end_of_turn` not those that the policy did
-    not draw, whose log-probability is NaN, and only with `thoughts` those of its reasoning."""
-    ids, logprobs = row["token_ids"], row.get("logprobs") or []
-    if row.get("end_of_turn"):
-        logprobs = []
-    learned = [not math.isnan(each) for each in logprobs] or [True] * len(ids)
-    if thoughts or row["prefix"] is not None or row["answer_start"].strip():
-        return learned
-    reasoning = chat.thoughts_in(tokenizer.decode(ids), chat.opened_reasoning(tokenizer))
-    first = bisect_left(
-        range(len(ids)), len(reasoning), key=lambda number: len(tokenizer.decode(ids[:number]))
-    )
-    return [False] * first + learned[first:]
 
 
 def _table(block: Any) -> pa.Table:

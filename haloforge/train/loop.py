@@ -1,6 +1,5 @@
 """The training loop that each Ray Train worker runs."""
 
-import gc
 import os
 import resource
 import time
@@ -29,9 +28,9 @@ from haloforge.train.examples import Examples
 from haloforge.train.loss import (
     NEARLY_EQUAL,
     Drawn,
+    OnPolicy,
     Reference,
     objective_sum,
-    rows_stay_apart,
     sampled_ratio,
     token_logprobs,
 )
@@ -39,7 +38,9 @@ from haloforge.train.metrics import StepMetrics
 from haloforge.train.moments import Moments, moment_files
 from haloforge.train.objectives import Objective
 from haloforge.train.plan import StepPlan, learning_rate, plan_steps
+from haloforge.train.prefixes import as_trees
 from haloforge.train.probe import measure_probe, score_probe
+from haloforge.train.resident import Resident
 from haloforge.train.settings import TrainSettings
 
 PATIENCE_S = 4 * 3600
@@ -56,7 +57,8 @@ class TrainJob:
     place `checkpoints`. `examples` and `validation` are object refs to Examples, `deepspeed` is the
     user's own configuration, `progress` a handle to `Progress`. `sampler` has the base and the
     adapter that drew the examples, where those are others. `probe` has the tokens of the probe.
-    With `moments` the optimizer continues from that state, and its last state is sent too.
+    With `moments` the optimizer continues from that state, and its last state is sent too. If it
+    `rests`, the worker then leaves its GPU to an engine until the next job.
     """
 
     run: str
@@ -74,57 +76,70 @@ class TrainJob:
     sampler: tuple[Path, Path | None] | None = None
     probe: tuple[int, ...] = ()
     moments: Moments | None = None
+    rests: bool = False
 
 
-def train_worker(config: dict[str, TrainJob]) -> None:
-    """Run `config["job"]` from its newest checkpoint on; rank 0 sends the trained files to
-    `progress`.
+def train_worker(config: dict[str, Any]) -> None:
+    """Runs each job that the actor `config["progress"]` hands out, or the one in `config["job"]`,
+    from its newest checkpoint on; rank 0 sends the trained files to the job's `progress`.
 
     An error that would repeat goes to the driver, and the next attempt of Ray Train returns at
     once. Raises InputError where the loss is not finite, ResourceError where memory or disk space
     run out.
     """
-    job = config["job"]
-    if ray.get(job.progress.is_over.remote()):
+    progress = config["job"].progress if "job" in config else config["progress"]
+    if ray.get(progress.is_over.remote()):
         return
     context = ray.train.get_context()
-    _output_to_log_file(context.get_world_rank())
-    torch.set_num_threads(job.threads)
+    rank, resident = context.get_world_rank(), None
+    if rank == 0:
+        ray.get(progress.started.remote())
+    _output_to_log_file(rank)
     choose_accelerator()
     # For the groups that DeepSpeed makes: NCCL would end them after ten minutes.
     torch.distributed.distributed_c10d.default_pg_nccl_timeout = timedelta(seconds=PATIENCE_S)
-    try:
-        with out_of_memory_named(job.settings):
-            _Worker(job, context.get_world_rank(), context.get_world_size()).train()
-    except HaloforgeError as error:
-        ray.get(job.progress.fail.remote(error))
-        raise
+    for job in [config["job"]] if "job" in config else _jobs(progress):
+        torch.set_num_threads(job.threads)
+        try:
+            with out_of_memory_named(job.settings):
+                resident = _Worker(job, rank, context.get_world_size(), resident).run()
+        except HaloforgeError as error:
+            ray.get(progress.fail.remote(error))
+            raise
+
+
+def _jobs(progress: Any) -> Iterator[TrainJob]:
+    number = 0
+    while opened := ray.get(progress.next_job.remote(number)):
+        number, job = opened
+        yield ray.get(job)
 
 
 class _Worker:
-    """One rank of a run. All ranks take the same decisions, so that their collectives pair up."""
+    """One rank of a job. All ranks take the same decisions, so that their collectives pair up.
+    `resident` is the result of the job before, if this one continues it."""
 
-    def __init__(self, job: TrainJob, rank: int, num_workers: int) -> None:
+    def __init__(
+        self, job: TrainJob, rank: int, num_workers: int, resident: Resident | None = None
+    ) -> None:
         settings = self._settings = job.settings
         self._job, self._rank, self._num_workers = job, rank, num_workers
         self._examples: Examples = ray.get(job.examples)
         self._validation: Examples | None = ray.get(job.validation) if job.validation else None
         self._plan = plan_steps(self._examples.lengths(), settings, self._examples.batch)
         self._steps_before = job.moments.steps if job.moments else 0
+        self._continues = resident is not None
         self._ratio: dict[str, float] | None = None
-        if job.sampler is not None and job.objective.sampled_at is not None:
-            self._start(*job.sampler)  # which is what the engines had to have
+        if resident is None and job.sampler is not None and job.objective.sampled_at is not None:
+            self._resident = self._load(*job.sampler)  # which is what the engines had to have
             self._ratio = self._compare_some(job.objective.sampled_at)
-            self._engine.destroy()
-            # DeepSpeed keeps ZeRO 3's modules in global places: free what they hold.
-            self._engine.optimizer = None
-            for weight in self._engine.module.parameters():
-                vars(weight).clear()
-            del self._engine
-            gc.collect()
-            torch.cuda.empty_cache()
-        self._start(job.base_path, job.adapter_path)
-        self._probe_at_start = score_probe(self._engine, job.probe) if job.probe else []
+            self._resident.destroy()
+        self._resident = resident or self._load(job.base_path, job.adapter_path)
+        self._resident.wake()
+        if known := self._resident.probe:
+            self._probe_at_start = known.trained
+        else:
+            self._probe_at_start = score_probe(self._engine, job.probe) if job.probe else []
         self._reference = self._compare() if job.objective.has_ratio else None
         if job.sampler is None:
             reference, sampled_at = self._reference, job.objective.sampled_at
@@ -133,25 +148,35 @@ class _Worker:
         self._history: list[dict[str, Any]] = []  # the metrics of all steps, on rank 0
         self._reply: Any = None  # to the metrics that were sent last: whether to stop
 
-    def _start(self, base: Path, adapter: Path | None) -> None:
-        """Start the engine with the policy in these folders of the driver."""
-        from haloforge.train.engine import start_engine
+    @property
+    def _engine(self) -> Any:
+        return self._resident.engine
 
+    def _load(self, base: Path, adapter: Path | None) -> Resident:
+        """Loads the policy in these folders of the driver."""
         here = self._job.places.here
-        folders = here(base), adapter and here(adapter)
-        self._engine = start_engine(*folders, self._settings, self._job.deepspeed)
-        self._packed = self._sum(float(rows_stay_apart(self._engine)))[0] == self._num_workers
+        return Resident(here(base), adapter and here(adapter), self._settings, self._job.deepspeed)
 
-    def train(self) -> None:
-        """Run the remaining steps, then send the best weights by validation; stop early where the
-        driver has ended the run."""
+    def run(self) -> Resident:
+        """Trains, and tells the driver when all ranks are ready for the next job."""
+        if self._train():
+            if self._job.rests:
+                self._resident.rest()
+            self._sum(0.0)
+            if self._rank == 0:
+                ray.get(self._job.progress.finish.remote())
+        return self._resident
+
+    def _train(self) -> bool:
+        """Runs the remaining steps, then sends the best weights by validation. Returns False if the
+        driver has ended the run before that."""
         settings, position = self._settings, self._resume()
         while position.step < self._plan.num_steps:
             if settings.patience and position.worse >= settings.patience:
                 break
             metrics = self._step(position.step)
             if metrics is None:
-                return
+                return False
             position = replace(position, step=metrics.step)
             eval_loss = self._validate(position.step)
             if eval_loss is not None:
@@ -166,6 +191,7 @@ class _Worker:
             if self._restore(checkpoint) is None:
                 raise InfraError(f"the checkpoint of step {best}, the best one, is corrupt or gone")
         self._send_files(best or position.step)
+        return True
 
     def _send_files(self, steps: int) -> None:
         """Send the files of the weights after `steps` steps to the driver, one at a time."""
@@ -177,7 +203,9 @@ class _Worker:
         with TemporaryDirectory() as folder:
             save_trained(self._engine, Path(folder))
             if tokens := self._job.probe:
-                probe = measure_probe(self._engine, tokens, self._probe_at_start, self._settings)
+                start, before = self._probe_at_start, self._resident.probe
+                probe = measure_probe(self._engine, tokens, start, self._settings, before)
+                self._resident.probe = probe
                 if self._rank == 0:
                     Path(folder, PROBE).write_text(probe.model_dump_json() + "\n")
             for path in sorted(Path(folder).iterdir()):
@@ -196,10 +224,13 @@ class _Worker:
         torch.manual_seed(int(seeds.generate_state(1)[0]))
         rate = learning_rate(step, self._plan.num_steps, settings)
         num_trained = self._examples.trained_tokens(self._plan.rows(step))
-        loss_sum = self._accumulate(step, num_trained)
-        loss, ended = self._sum(loss_sum / num_trained, float(self._is_ended()))
+        means = (total / num_trained for total in self._accumulate(step, num_trained))
+        loss, clipped, ended = self._sum(*means, float(self._is_ended()))
         if ended:
             return None
+        if isinstance(self._reference, OnPolicy):
+            ratio = self._reference.compare()  # before the weights change, as it may raise
+            self._ratio = self._ratio if self._job.sampler else ratio
         _check_finite("loss", loss, step, rate)
         for group in engine.optimizer.param_groups:
             group["lr"] = rate
@@ -217,10 +248,12 @@ class _Worker:
             tokens_per_s=num_trained / seconds,
             memory_mb=_memory_mb(),
             engine_ratio=None if step else self._ratio,
+            clipped_fraction=clipped if self._reference else None,
         )
 
-    def _accumulate(self, step: int, num_trained: int) -> float:
-        """Accumulate this worker's gradients for the global batch; returns the sum of its losses.
+    def _accumulate(self, step: int, num_trained: int) -> tuple[float, float]:
+        """Accumulate this worker's gradients for the global batch; returns the sum of its losses,
+        and the number of its tokens whose ratio was clipped.
 
         Each micro-batch is scaled by `num_trained`, the batch's tokens with loss, so that the
         gradient does not depend on the split, and by the number of workers, as DeepSpeed averages
@@ -231,25 +264,27 @@ class _Worker:
         engine = self._engine
         mean_length = num_trained / len(self._plan.rows(step))
         objective = self._job.objective, self._reference, mean_length
-        total = torch.zeros((), dtype=torch.float64, device=engine.device)
+        total, clipped = torch.zeros(2, dtype=torch.float64, device=engine.device)
         scale = self._num_workers / num_trained
-        micro_batches, sums = self._share(self._plan, step), GradientSums(engine)
+        micro_batches, sums = self._share(self._examples, self._plan, step), GradientSums(engine)
         for number, sequences in enumerate(micro_batches, 1):
             last = number == len(micro_batches)
             engine.set_gradient_accumulation_boundary(last)
-            loss = objective_sum(engine, self._examples, sequences, *objective)
+            loss = objective_sum(engine, self._examples, sequences, *objective, clipped)
             if last:
                 sums.put_back()
             engine.backward(loss * scale)
             if not last:
                 sums.take()
             total += loss.detach().double()
-        return float(total)
+        return float(total), float(clipped)
 
-    def _share(self, plan: StepPlan, step: int) -> list[list[list[int]]]:
+    def _share(self, examples: Examples, plan: StepPlan, step: int) -> list[list[list[int]]]:
         """This worker's micro-batches of `step`."""
-        shared = plan.micro_batches(step, self._num_workers, self._settings, self._packed)
-        return shared[self._rank]
+        batches = plan.micro_batches(step, self._num_workers, self._settings, self._resident.packs)
+        if self._resident.shares:
+            batches = as_trees(examples, batches, self._settings, self._engine.module.config)
+        return batches[self._rank]
 
     def _validate(self, step: int) -> float | None:
         """Mean loss per token on the validation rows, if a validation is due after `step` steps."""
@@ -260,15 +295,17 @@ class _Worker:
         loss = -sum(float(logprobs.sum()) for _, logprobs in self._read(examples))
         return self._sum(loss)[0] / examples.trained_tokens(range(len(examples)))
 
-    def _compare(self) -> Reference | Drawn:
+    def _compare(self) -> Reference | Drawn | OnPolicy:
         """The reference for the objective's ratio, to which dropout would add noise: it stays off
-        from here on. Reading all answers takes a third of an epoch, so that is spared where some
-        show that the engines' log-probabilities do."""
+        from here on. Reading all answers takes a third of an epoch, so that is spared if there is
+        only one step, or if some show that the engines' log-probabilities do."""
         from haloforge.train.model import turn_off_dropout
 
         turn_off_dropout(self._engine)
         objective, device = self._job.objective, self._engine.device
         older = self._job.sampler is not None or self._settings.load_in_4bit
+        if self._plan.num_steps == 1:
+            return OnPolicy(self._examples, device, older)
         if objective.by_token and not older:
             ratio = self._compare_some(objective.temperature, older=True)  # all are checked below
             if ratio and max(abs(ratio["mean"] - 1), ratio["std"]) <= NEARLY_EQUAL:
@@ -295,7 +332,7 @@ class _Worker:
         plan = StepPlan(examples.lengths(), (some or _READ_ROWS) * self._num_workers, 1, seed=0)
         self._engine.eval()
         for part in range(1 if some else plan.num_steps):
-            for sequences in self._share(plan, part):
+            for sequences in self._share(examples, plan, part):
                 with torch.no_grad():
                     logprobs = token_logprobs(self._engine, examples, sequences, temperature)
                 yield [row for sequence in sequences for row in sequence], logprobs
@@ -305,7 +342,7 @@ class _Worker:
         """Restore the newest intact checkpoint; without one, start from the beginning."""
         checkpoint = self._checkpoints.latest() if self._rank == 0 else None
         position = self._restore(checkpoint)
-        if position is None and self._job.moments and self._steps_before:
+        if position is None and self._job.moments and self._steps_before and not self._continues:
             self._job.moments.restore(self._engine)
         if self._rank == 0:
             self._history = checkpoint.history if checkpoint else []

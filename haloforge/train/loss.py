@@ -12,12 +12,14 @@ import torch
 import torch.nn.functional as F  # noqa: N812
 
 from haloforge.errors import InfraError
+from haloforge.model.scoring import score_tokens
 from haloforge.train.examples import Examples
 from haloforge.train.objectives import Objective
+from haloforge.train.prefixes import Forest, Tree
 from haloforge.train.targets import has_experts
 
 IGNORED = -100
-_ROUNDING = 0.02
+_ROUNDING, _TREE_ROUNDING = 0.02, 0.1
 _PROBE_TOKENS = 8
 _MAX_CORRECTION = 2.0  # truncated importance sampling
 _MIN_MEAN, _MAX_MEAN, _MAX_STD = 0.95, 1.05, 0.3
@@ -81,6 +83,31 @@ class Drawn:
         return torch.from_numpy(logprobs).to(self._device), 1.0
 
 
+class OnPolicy:
+    """The reference of a training of one step: the log-probabilities of that step's own forward
+    pass. `compare` then does the check of `Reference`, so `ratio` is not known beforehand."""
+
+    ratio = None
+
+    def __init__(self, examples: Examples, device: torch.device, older: bool = False) -> None:
+        self._examples, self._device, self._older = examples, device, older
+        self._seen: list[tuple[Sequence[int], torch.Tensor]] = []
+
+    def add(self, rows: Sequence[int], logprobs: torch.Tensor) -> None:
+        self._seen.append((rows, logprobs))
+
+    def of(self, rows: Sequence[int], pool: Pool = _each) -> tuple[torch.Tensor, torch.Tensor]:
+        """As `Reference.of`, for the rows that were added last."""
+        own = self._seen[-1][1]
+        engines = np.concatenate([self._examples.logprobs(row) for row in rows])
+        log_ratio = own - torch.from_numpy(engines).to(self._device)
+        return own, pool(log_ratio).exp().clamp(max=_MAX_CORRECTION)
+
+    def compare(self) -> dict[str, float] | None:
+        """As `sampled_ratio`, over all rows. Every rank must call it."""
+        return sampled_ratio(self._examples, self._seen, self._device, self._older)
+
+
 class Reference:
     """The log-probabilities of all trained tokens before the first step; 8 bytes a token.
 
@@ -132,12 +159,15 @@ def objective_sum(
     examples: Examples,
     sequences: list[list[int]],
     objective: Objective,
-    reference: Reference | Drawn | None,
+    reference: Reference | Drawn | OnPolicy | None,
     mean_length: float,
+    clipped: torch.Tensor | None = None,
 ) -> torch.Tensor:
     """The loss of `objective`, summed over the trained tokens of `sequences`; divided by the number
     of those in the batch it is their part of the batch's loss. `mean_length` is the mean number of
-    trained tokens of the batch's answers; `reference` is needed where the objective has a ratio."""
+    trained tokens of the batch's answers; `reference` is needed where the objective has a ratio.
+    The number of tokens whose ratio is clipped, so that they have no gradient, is added to
+    `clipped`."""
     rows = [row for sequence in sequences for row in sequence]
     p = token_logprobs(model, examples, sequences, objective.temperature)
     if not rows:
@@ -146,9 +176,14 @@ def objective_sum(
     weights = torch.from_numpy(examples.weight[rows]).to(p.device)
     answer = torch.repeat_interleave(lengths)  # [N]
     o, correction = p.detach(), 1.0
+    if isinstance(reference, OnPolicy):
+        reference.add(rows, o)
     if reference:
         pool = partial(objective.log_ratio, answer=answer)
         o, correction = reference.of(rows, pool)
+        if clipped is not None:
+            ratio, (low, high) = pool(p.detach() - o).exp(), objective.clip
+            clipped += torch.where(weights[answer] > 0, ratio > high, ratio < low).sum()
         # Clipping does not bound the ratio of a wrong answer, so the reference is moved up.
         excess = (pool(p.detach() - o) - log(_MAX_CORRECTION)).clamp(min=0)
         o = o + excess / pool(torch.ones_like(o))
@@ -163,10 +198,14 @@ def token_logprobs(
 
     The rows of a sequence are concatenated, the sequences padded on the right. Each row's positions
     start at 0, by which transformers masks the attention between rows (Krell et al. 2021).
+    The rows of a `Tree` share their common tokens instead.
     """
     if not sequences:  # ZeRO's collectives need a forward and backward pass of every worker
         idle = torch.zeros((1, 1), dtype=torch.long, device=model.device)
         return model(input_ids=idle).logits.float().flatten()[:0]
+    if isinstance(sequences[0], Tree):
+        trees = [[examples.row(row) for row in tree] for tree in sequences]
+        return _forest_logprobs(model, Forest.of(trees), temperature)
     packed = pack(examples, sequences)
     tokens_BT, positions_BT, targets_BT = (  # noqa: N806
         torch.from_numpy(array).to(model.device) for array in packed
@@ -180,6 +219,28 @@ def token_logprobs(
     if temperature != 1:
         logits = logits / temperature
     return -F.cross_entropy(logits, targets_BT[predicting_BT], reduction="none")
+
+
+def _forest_logprobs(model: Any, forest: Forest, temperature: float = 1.0) -> torch.Tensor:
+    """As `token_logprobs`. A token that several rows continue gets its logits once."""
+    sources, of_target = np.unique(forest.sources, return_inverse=True)
+    predicting = np.zeros(forest.tokens.shape, np.bool_)
+    predicting.flat[sources] = True
+    tokens, positions, chosen, rows, targets = (
+        torch.from_numpy(array).to(model.device)
+        for array in (forest.tokens, forest.positions, predicting, of_target, forest.targets)
+    )
+    dtype = getattr(model, "module", model).get_input_embeddings().weight.dtype
+    mask = forest.attention_mask(model.device, dtype)
+    with _head_sees(model, chosen):
+        output = model(
+            input_ids=tokens, position_ids=positions, attention_mask=mask, use_cache=False
+        )
+    logits = output.logits[0].float()
+    del output
+    if temperature != 1:
+        logits = logits / temperature
+    return logits.log_softmax(-1)[rows, targets]
 
 
 def pack(examples: Examples, sequences: list[list[int]]) -> tuple[Any, Any, Any]:
@@ -242,3 +303,30 @@ def rows_stay_apart(engine: Any) -> bool:
     allowed = _ROUNDING * change(ids[0] - 1) if has_experts(engine) else 0.0
     engine.train()
     return packed <= allowed
+
+
+@torch.no_grad()
+def trees_are_exact(engine: Any) -> bool:
+    """Whether a prefix tree gives the log-probabilities of separate rows. A model may refuse its
+    mask, or look at neighbouring tokens in other ways than attention.
+
+    Sums are rounded in another order, so the error is held against the effect of the first branch
+    on the second if nothing hides it.
+    """
+    prompt, first, second = np.arange(1, 3 * _PROBE_TOKENS + 1, dtype=np.int32).reshape(3, -1)
+    trained = np.arange(2 * _PROBE_TOKENS) >= _PROBE_TOKENS
+    tree = [(np.concatenate([prompt, branch]), trained) for branch in (first, second)]
+    engine.eval()
+    try:
+        alone, mixed = (
+            torch.tensor(score_tokens(engine, np.concatenate(parts).tolist())[-_PROBE_TOKENS:])
+            for parts in ([prompt, second], [prompt, first, second])
+        )
+        shared = _forest_logprobs(engine, Forest.of([tree]))[-_PROBE_TOKENS:].cpu()
+    except torch.OutOfMemoryError:
+        raise
+    except (RuntimeError, ValueError, TypeError, IndexError, AssertionError):
+        return False
+    finally:
+        engine.train()
+    return bool((shared - alone).norm() <= _TREE_ROUNDING * (mixed - alone).norm())

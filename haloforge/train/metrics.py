@@ -11,7 +11,10 @@ from haloforge.store.layout import METRICS, TENSORBOARD
 if TYPE_CHECKING:
     from tensorboardX import SummaryWriter
 
-WATCHED = ("loss", "eval_loss", "lr", "grad_norm", "tokens_per_s", "seconds", "memory_mb")
+WATCHED = (
+    *("loss", "eval_loss", "lr", "grad_norm", "tokens_per_s", "seconds", "memory_mb"),
+    "clipped_fraction",
+)
 """The metrics that TensorBoard and Ray's metrics show."""
 
 
@@ -22,6 +25,7 @@ class StepMetrics:
     `grad_norm` is before clipping. `tokens_per_s` counts trained tokens only; `seconds` leaves out
     validation and checkpoints. `memory_mb` is rank 0's peak, of its GPU or resident on a CPU.
     `engine_ratio`, at the first step only, is `Reference.ratio` by the policy that sampled.
+    `clipped_fraction` is the fraction of the tokens whose ratio was clipped, if there is a ratio.
     """
 
     step: int
@@ -35,6 +39,7 @@ class StepMetrics:
     memory_mb: float
     eval_loss: float | None = None
     engine_ratio: dict[str, float] | None = None
+    clipped_fraction: float | None = None
 
 
 class MetricsLog:

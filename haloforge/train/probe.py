@@ -51,14 +51,20 @@ def score_probe(engine: Any, token_ids: Sequence[int]) -> list[float]:
 
 
 def measure_probe(
-    engine: Any, token_ids: Sequence[int], start: list[float], settings: TrainSettings
+    engine: Any,
+    token_ids: Sequence[int],
+    start: list[float],
+    settings: TrainSettings,
+    before: Probe | None = None,
 ) -> Probe:
     """The probe of the trained policy in `engine`. `start` is the result of `score_probe` before
-    the training. Every rank must call it."""
+    the training, and `before` an earlier probe by this engine. Every rank must call it."""
     trained, base = score_probe(engine, token_ids), start
     with _perturbed(engine, _NF4_ERROR if settings.load_in_4bit else _BF16_ERROR):
         perturbed = score_probe(engine, token_ids)
-    if settings.use_lora:
+    if settings.use_lora and before:
+        base = before.base
+    elif settings.use_lora:
         with engine.module.disable_adapter():
             base = score_probe(engine, token_ids)
     return Probe(

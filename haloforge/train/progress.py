@@ -1,5 +1,7 @@
-"""The actor through which the workers of a training run report to the driver."""
+"""The actor through which the driver hands trainings to its workers, and they report back."""
 
+import asyncio
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 from uuid import uuid4
@@ -10,18 +12,46 @@ from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 from haloforge.errors import HaloforgeError, ResourceError
 from haloforge.train.metrics import StepMetrics
 
+Event = StepMetrics | list[dict[str, Any]]
+"""A step, or the steps after which the workers start."""
+
 
 class Progress:
-    """Passes metrics to the driver and stop requests to the workers.
+    """Passes jobs and stop requests to the workers, and metrics to the driver.
 
     It runs on the driver's node and writes the trained files to `folder` there.
     """
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
-        self._events: list[StepMetrics | list[dict[str, Any]]] = []
+        self._events: list[Event] = []
         self._error: HaloforgeError | None = None
         self._over = False
+        self._jobs = self._starts = 0
+        self._open_job: list[Any] = []
+        self._for_workers, self._for_driver = asyncio.Event(), asyncio.Event()
+
+    def open(self, job: list[Any], folder: Path) -> None:
+        """Gives the workers a job, whose files go to `folder`. `job` holds an object ref, so that
+        this process need not import torch."""
+        self._open_job, self._folder, self._jobs = job, folder, self._jobs + 1
+        self._for_workers.set()
+
+    async def next_job(self, after: int) -> tuple[int, Any] | None:
+        """The number of the open job and its object ref, as soon as there is one with a number
+        above `after`; None once the run is over. Each worker waits by itself, so no collective
+        can time out meanwhile."""
+        while not (self._over or (self._open_job and self._jobs > after)):
+            self._for_workers.clear()
+            await self._for_workers.wait()
+        return None if self._over else (self._jobs, self._open_job[0])
+
+    def started(self) -> None:
+        """The workers have started, for the first time or again."""
+        self._starts += 1
+
+    def restarts(self) -> int:
+        return max(0, self._starts - 1)
 
     def begin(self, history: list[dict[str, Any]]) -> None:
         """Workers start after the steps in `history`."""
@@ -40,14 +70,29 @@ class Progress:
         except OSError as error:
             raise ResourceError(f"{self._folder / name}: {error.strerror}") from None
 
+    def finish(self) -> None:
+        """All files of the open job are written."""
+        self._open_job = []
+        self._for_driver.set()
+
+    async def wait(self, seconds: float) -> tuple[list[Event], bool]:
+        """Waits at most this long for the job to finish. Returns what `take` does, and whether it
+        has finished."""
+        if self._open_job:
+            self._for_driver.clear()
+            with suppress(TimeoutError):
+                await asyncio.wait_for(self._for_driver.wait(), seconds)
+        return self.take(), not self._open_job
+
     def fail(self, error: HaloforgeError) -> None:
         """End the run with `error`: another attempt would fail the same way."""
         self._error = self._error or error
-        self._over = True
+        self.end()
 
     def end(self) -> None:
         """Stop the workers at their next step."""
         self._over = True
+        self._for_workers.set()
 
     def is_over(self) -> bool:
         return self._over
@@ -55,7 +100,7 @@ class Progress:
     def error(self) -> HaloforgeError | None:
         return self._error
 
-    def take(self) -> list[StepMetrics | list[dict[str, Any]]]:
+    def take(self) -> list[Event]:
         """The events since the last call."""
         events, self._events = self._events, []
         return events
@@ -65,5 +110,6 @@ def start_progress(folder: Path) -> Any:
     """A handle to a new `Progress` on this node, as the run survives the loss of any other."""
     here = NodeAffinitySchedulingStrategy(ray.get_runtime_context().get_node_id(), soft=False)
     name = f"training-progress-{uuid4().hex[:8]}"  # the last one may still be shutting down
-    actor = ray.remote(num_cpus=0, scheduling_strategy=here, name=name)(Progress)
-    return actor.remote(folder)
+    # Every worker has a call waiting, and the driver's must get through beside them.
+    options = {"scheduling_strategy": here, "name": name, "max_concurrency": 100_000}
+    return ray.remote(num_cpus=0, **options)(Progress).remote(folder)

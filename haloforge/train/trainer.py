@@ -1,27 +1,23 @@
 """A training run on Ray Train, from rows and a base to an adapter or a model."""
 
-import os
 import shutil
-import threading
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
-from tempfile import TemporaryDirectory, mkdtemp
+from statistics import fmean
+from tempfile import mkdtemp
 from typing import Any
 from uuid import uuid4
 
 import ray
 import ray.train
-from ray.exceptions import OutOfMemoryError, RayActorError, RayError, RayTaskError
-from ray.train import FailureConfig, LoggingConfig, RunConfig, ScalingConfig
-from ray.train.torch import TorchTrainer
+from ray.train import ScalingConfig
 
-from haloforge.errors import HaloforgeError, InfraError, ResourceError, first_line
+from haloforge.errors import ResourceError
 from haloforge.model.bases import files_digest
 from haloforge.model.places import HERE, Places
-from haloforge.ray_internals import PlacementGroupCleanerCallback
 from haloforge.schema import digest
 from haloforge.store.remote import checkpoints_of
 from haloforge.store.run import identity_of, write_atomic
@@ -30,19 +26,20 @@ from haloforge.train.attempts import Attempts
 from haloforge.train.checkpoint import Checkpoints
 from haloforge.train.deepspeed_json import adamw_options, read_deepspeed
 from haloforge.train.examples import encode_rows
-from haloforge.train.loop import PATIENCE_S, TrainJob, train_worker
+from haloforge.train.loop import TrainJob
 from haloforge.train.metrics import MetricsLog, StepMetrics
 from haloforge.train.moments import Moments
 from haloforge.train.objectives import RAFT, Objective
 from haloforge.train.plan import plan_steps, warmup_steps
+from haloforge.train.pool import POLL_S as POLL_S
+from haloforge.train.pool import START_ATTEMPTS as START_ATTEMPTS
+from haloforge.train.pool import TrainerPool, Watcher
 from haloforge.train.probe import probe_tokens
-from haloforge.train.progress import start_progress
-from haloforge.train.rendezvous import MeetingConfig
+from haloforge.train.progress import Event
+from haloforge.train.record import Record
 from haloforge.train.settings import NOT_LEARNED, TrainSettings
 
-POLL_S = 0.25
 RUN_ID = "run.id"  # in the folder of a training that has begun
-START_ATTEMPTS = 10  # of one minute each, Ray Train's time-out for the placement of workers
 
 
 @dataclass(frozen=True)
@@ -68,25 +65,13 @@ class TrainResult:
     engine_ratio: dict[str, float] | None = None
     cut_rows: int = 0
     """Rows that reach `max_length`, where longer ones are cut."""
-
-
-class _Trainer(TorchTrainer):
-    """TorchTrainer without its detached placement group cleaner.
-
-    The cleaner may ask another Ray on this machine whether the controller is alive, and then remove
-    the workers of a healthy run. A dead controller ends the driver's run here, which frees them.
-    """
-
-    def _create_default_callbacks(self) -> list[Any]:
-        return [
-            callback
-            for callback in super()._create_default_callbacks()
-            if not isinstance(callback, PlacementGroupCleanerCallback)
-        ]
+    grad_norm: float | None = None
+    clipped_fraction: float | None = None
+    """Both are means over the steps; see `StepMetrics`."""
 
 
 def train(
-    rows: Iterable[dict[str, Any]],
+    rows: Iterable[Record | dict[str, Any]],
     base_path: Path,
     adapter_path: Path | None,
     output: Path,
@@ -103,18 +88,20 @@ def train(
     sampler: tuple[Path, Path | None] | None = None,
     template: str | None = None,
     moments: Moments | None = None,
+    pool: TrainerPool | None = None,
 ) -> TrainResult:
     """Train on `rows`; writes an adapter, or without `settings.use_lora` the model, atomically to
     `output / "trained"`.
 
-    `rows` and `validation` are `{"messages": [...]}` that end with the assistant's answer (see
-    `encode_example`), or samples by their tokens (see `encode_sample`). Training continues the
+    `rows` and `validation` are `Record`s, or what `record_of` makes one of: `{"messages": [...]}`
+    that end with the assistant's answer, or samples by their tokens. Training continues the
     adapter at `adapter_path` where given.
 
     `sampler` has the base and the adapter that drew samples, if those are others. `template`
     replaces the base's chat template. With `moments` the optimizer continues from that state, and
     the result has its last state in a folder `optimizer`. If all rows have a number in `batch`,
-    those with the same number make one step, whatever `settings.batch_size` is.
+    those with the same number make one step, whatever `settings.batch_size` is. The workers of a
+    `pool` stay afterwards, and continue from their memory if the next call starts from this result.
 
     Ray is initialised; `places` maps the paths of models to those on other nodes. Each
     worker reserves `cpus_per_worker`, `gpus_per_worker` where there are GPUs, and the custom
@@ -174,25 +161,23 @@ def train(
         objective=objective,
         deepspeed=own_config,
         threads=threads_per_worker,
-        progress=start_progress(partial.resolve()),
+        progress=None,
         checkpoints=place,
         sampler=sampler if sampler != (base_path, adapter_path) else None,
         probe=tuple(probe_tokens(tokenizer_in(str(base_path), template))),
         moments=moments,
     )
     try:
-        with (
-            TemporaryDirectory(prefix="haloforge-ray-train-") as storage,
-            closing(MetricsLog(output)) as log,
-        ):
-            _fit(job, scaling, storage, log, attempts, on_step, on_restart)
+        with closing(MetricsLog(output)) as log:
+            watch = _logged(log, attempts, on_step, on_restart)
+            (pool or TrainerPool(stays=False)).run(job, scaling, partial.resolve(), watch)
         _finish(partial, base_path, final, template)
     finally:
         attempts.keep()
-        ray.kill(job.progress)
         shutil.rmtree(partial, ignore_errors=True)
     validated = [step for step in log.steps if step.eval_loss is not None]
     best = min(validated, key=lambda step: step.eval_loss or 0.0, default=None)
+    clipped = [step.clipped_fraction for step in log.steps if step.clipped_fraction is not None]
     return TrainResult(
         path=final,
         checkpoints=stored,
@@ -207,6 +192,8 @@ def train(
         restarts=attempts.restarts,
         engine_ratio=log.steps[0].engine_ratio,
         cut_rows=int((examples.length >= settings.max_length).sum()),
+        grad_norm=fmean(step.grad_norm for step in log.steps),
+        clipped_fraction=fmean(clipped) if clipped else None,
     )
 
 
@@ -247,123 +234,33 @@ def _scaling(
     )
 
 
-def _fit(
-    job: TrainJob,
-    scaling: ScalingConfig,
-    storage: str,
+def _logged(
     log: MetricsLog,
     attempts: Attempts,
     on_step: Callable[[StepMetrics], None] | None,
-    on_restart: Callable[[], None] | None = None,
-) -> None:
-    """Run the workers until the last step."""
-    # Preempted workers are restarted like any others that died: no watcher is needed.
-    os.environ.setdefault("RAY_TRAIN_ENABLE_PREEMPTION_WATCHER", "0")
-    trainer = _Trainer(
-        train_worker,
-        train_loop_config={"job": job},
-        scaling_config=scaling,
-        torch_config=MeetingConfig(
-            backend="nccl" if scaling.use_gpu else "gloo", timeout_s=PATIENCE_S
-        ),
-        run_config=RunConfig(
-            name="train",
-            storage_path=storage,
-            failure_config=FailureConfig(
-                max_failures=job.settings.max_restarts,
-                controller_failure_limit=START_ATTEMPTS,
-                max_preemption_failures=job.settings.max_restarts,
-            ),
-            logging_config=LoggingConfig(log_level="CRITICAL"),
-        ),
-    )
-    errors: list[Exception] = []
+    on_restart: Callable[[], None] | None,
+) -> Watcher:
+    """A watcher that logs the steps, and counts the restarts and the time."""
+    reported = 0
 
-    def fit() -> None:
-        try:
-            trainer.fit()
-        except Exception as error:
-            errors.append(error)
-
-    # In a thread, as `fit` blocks, and in the main thread replaces the handler of SIGINT for good.
-    thread = threading.Thread(target=fit, name="ray-train", daemon=True)
-    thread.start()
-    started, reported = False, 0
-
-    def collect() -> None:
-        nonlocal started, reported
-        for event in _reply(job.progress.take.remote()):
+    def watch(events: Sequence[Event], restarts: int) -> None:
+        nonlocal reported
+        for _ in range(restarts):
+            attempts.restarted()
+            if on_restart is not None:
+                on_restart()
+        for event in events:
             if isinstance(event, StepMetrics):
                 log.add(event)
             else:
-                if started:
-                    attempts.restarted()
-                    if on_restart is not None:
-                        on_restart()
-                started = True
                 log.begin(event)
             for metrics in log.steps[reported:]:
                 reported += 1
                 if on_step is not None:
                     on_step(metrics)
+        attempts.go_on()
 
-    try:
-        while thread.is_alive():
-            thread.join(POLL_S)
-            collect()
-            attempts.go_on()
-        collect()
-    except BaseException:
-        job.progress.end.remote()
-        thread.join(30)
-        raise
-    if (error := _reply(job.progress.error.remote())) is not None:
-        raise error
-    if errors:
-        raise _unwrapped(errors[0]) from errors[0]
-
-
-def _reply(call: Any) -> Any:
-    """The result of a call to `Progress`. Raises InfraError where it died."""
-    try:
-        return ray.get(call)
-    except RayError as error:
-        raise InfraError(
-            f"the process that collects a training's steps was lost ({type(error).__name__}); the "
-            "same command resumes from the last checkpoint"
-        ) from error
-
-
-def _unwrapped(error: Exception) -> Exception:
-    """Our own error inside the one that Ray Train raised, or an InfraError of one line."""
-    if isinstance(error, ray.train.WorkerGroupError):
-        failures = [
-            (rank, getattr(failure, "health_check_failure", failure))
-            for rank, failure in sorted(error.worker_failures.items())
-        ]
-        for _, failure in failures:
-            if isinstance(failure, HaloforgeError):
-                return failure
-            if isinstance(failure, OutOfMemoryError):
-                return ResourceError(
-                    "Ray ended a training worker as its node ran out of memory: lower "
-                    "train.workers, train.micro_batch_size or train.max_length, or set "
-                    "train.zero_stage=3"
-                )
-        rank, failure = failures[0]
-        died = isinstance(failure, RayActorError)
-        how = "died" if died else f"failed: {type(failure).__name__}"
-        return InfraError(f"training worker {rank} {how}: {first_line(failure)}")
-    if isinstance(error, ray.train.TrainingFailedError) and "startup timed out" in str(error):
-        return ResourceError(
-            f"the training workers found no free place for {START_ATTEMPTS} minutes: "
-            "lower train.workers, or free CPUs or GPUs that others have booked"
-        )
-    if isinstance(error, ray.train.ControllerError):
-        error = error.controller_failure
-    if isinstance(error, RayTaskError):  # whose text is a traceback
-        error = error.cause
-    return InfraError(f"training failed: {type(error).__name__}: {first_line(error)}")
+    return watch
 
 
 def _finish(partial: Path, base_path: Path, final: Path, template: str | None = None) -> None:

@@ -87,6 +87,13 @@ class VerifierActor:
         self._lock = threading.Lock()
         self._judging, self._busy_s, self._busy_since = 0, 0.0, 0.0
 
+    def begin(self, problems: "ray.ObjectRef[Any]", stage: str) -> None:
+        """Begins another pass, with other problems; its reports count from 0."""
+        self._verifier.use(ray.get(problems))
+        self._stage, self._busy_s = stage, 0.0
+        if self._verifier.cache is not None:
+            self._verifier.cache.hits = 0
+
     def __call__(self, block: pa.Table) -> pa.Table:
         """The samples of a group with their verdicts, and a report of this actor's work.
 

@@ -96,6 +96,12 @@ class Verifier:
         if may_be_cpp:
             self._precompile()
 
+    def use(self, problems: Mapping[str, Problem]) -> None:
+        """Judges samples of these problems from now on. Raises as the constructor does."""
+        if not self.own:
+            require_toolchains(self.settings, problems.values())
+        self.problems = problems
+
     def _precompile(self) -> None:
         """Make the precompiled headers with the first C++ answer, whose problem may be its own."""
         with self._precompiling:

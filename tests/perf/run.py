@@ -24,6 +24,8 @@ BARS = {
     "train_vs_trl_default": 1.5,
     "train_vs_bare": 0.85,
     "grpo_vs_bare": 0.85,
+    "grpo_vs_trl": 2.0,
+    "many_steps": 0.9,
     "train_two_workers": 1.6,
     "raft_overlap": 0.87,
     "raft_vs_plain": 2.0,

@@ -11,12 +11,14 @@ from haloforge.console.names import at_fault
 from haloforge.console.stages import duration, rate_text
 from haloforge.model.adapter import read_info
 from haloforge.schema import Outcome, num_scored
+from haloforge.store.layout import STATISTICS
 
 _NO_PROGRAM = (Outcome.NO_CODE, Outcome.COMPILE_ERROR)
 # Outcomes of samples that ran on tests.
 _TESTED = (Outcome.PASSED, Outcome.WRONG_ANSWER)
 _PARTS = ("sample_and_verify", "select", "train", "evaluate")
 _NONE = "-"
+_MAX_CYCLES = 25  # rows of the table
 
 
 def raft_table(statistics: Path) -> str:
@@ -33,8 +35,12 @@ def cycles_table(records: Sequence[Mapping[str, Any]]) -> str:
     head = ["cycle", "samples", "compile", "trivial", "passed", "reward", "kept", "loss"]
     head += [f"{measure} held out"] if measure else []
     tested = any(r["selection"]["outcomes"].get(each) for r in records for each in _TESTED)
-    rows = [_row(record, tested, measure is not None) for record in records]
+    every = -(-len(records) // _MAX_CYCLES)
+    shown = [r for r in records if r["cycle"] % every == 0 or r in (records[0], records[-1])]
+    rows = [_row(record, tested, measure is not None) for record in shown]
     lines = columns([[*head, "seconds"], *rows])
+    if len(shown) < len(records):
+        lines.append(f"{len(shown)} of {len(records):,} cycles are shown; {STATISTICS} has all")
     return "\n".join([*lines, *(line for record in records for line in _remarks(record))])
 
 

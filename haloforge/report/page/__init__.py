@@ -10,7 +10,7 @@ import jinja2
 
 from haloforge.console.names import plural
 from haloforge.errors import InputError
-from haloforge.report.page import facts, learning, measures, outcomes, timeline
+from haloforge.report.page import facts, learning, measures, outcomes, steps, timeline
 from haloforge.report.page.gather import gather, kind_of
 from haloforge.report.page.run import Run
 from haloforge.report.page.warnings import Caution, find_warnings
@@ -21,7 +21,7 @@ REFRESH_SECONDS = 30
 _PLOTS = (
     *(measures.measured, measures.held_out),
     *(outcomes.outcomes, outcomes.benchmark_outcomes, outcomes.rewards, outcomes.selection),
-    *(learning.loss, learning.lengths, learning.health),
+    *(steps.steps, learning.loss, learning.lengths, learning.health),
     *(timeline.activity, timeline.throughput, timeline.over_time),
 )
 _is_page = written_as("<!doctype html>\n.*: run report</title>\n.*</html>\n*")

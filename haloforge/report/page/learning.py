@@ -1,6 +1,7 @@
 """Plots of training, and of the signs of a collapse that answers may show."""
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any
 
 from matplotlib.axes import Axes
@@ -9,6 +10,7 @@ from haloforge.report.page import svg
 from haloforge.report.page.files import mapping, number
 from haloforge.report.page.outcomes import of_cycles
 from haloforge.report.page.run import Run, Training
+from haloforge.report.page.steps import has_short_cycles
 from haloforge.report.page.svg import Plot
 from haloforge.report.page.words import NONE, course, duration, figure, percent
 
@@ -21,6 +23,8 @@ def loss(run: Run) -> Plot | None:
     trainings = [training for training in run.trainings if training.steps]
     if not trainings:
         return None
+    if has_short_cycles(run):
+        trainings = _with_cycles_joined(trainings)
     chart, (upper, norms, lower) = svg.canvas(svg.WIDE, 5.2, rows=3, ratios=[2.2, 1, 1])
     labels = {"loss": "training loss", "eval_loss": "loss on held-out rows"}
     begin = 0
@@ -72,6 +76,20 @@ def loss(run: Run) -> Plot | None:
         columns["over the engines'"] = [_mean_and_std(ratio) for ratio in ratios]
     table = svg.by_column("Trainings", columns)
     return svg.drawn(chart, "loss", "Loss and learning rate", finding, table, wide=True)
+
+
+def _with_cycles_joined(trainings: list[Training]) -> list[Training]:
+    """Short cycles share an optimizer and a schedule, so they are shown as one training."""
+    others = [each for each in trainings if not each.name.startswith("cycle")]
+    if not (cycles := trainings[len(others) :]):
+        return others
+    every = (step for cycle in cycles for step in cycle.steps)
+    steps = [replace(step, step=count) for count, step in enumerate(every, 1)]
+    summed = ("rows", "trained_tokens", "seconds")
+    facts = {name: sum(number(c.facts.get(name)) or 0 for c in cycles) for name in summed}
+    last = {"engine_ratio": cycles[-1].facts.get("engine_ratio")}
+    whole = {name: round(total) for name, total in facts.items()}
+    return [*others, Training("all cycles", steps, whole | last, cycles[-1].done)]
 
 
 def _title(training: Training) -> str:

@@ -8,6 +8,7 @@ from haloforge.report.page import svg
 from haloforge.report.page.columns import Counts
 from haloforge.report.page.files import mapping
 from haloforge.report.page.run import Run
+from haloforge.report.page.steps import thinned
 from haloforge.report.page.svg import Plot, short_names
 from haloforge.report.page.words import course, figure, percent, span
 from haloforge.schema import Outcome
@@ -107,8 +108,9 @@ def compiled(counts: Counts) -> int:
 
 
 def of_cycles(run: Run, counted: Mapping[str, Counts]) -> dict[str, Counts]:
-    """The counts of cycles, or of benchmarks if there is no cycle."""
-    return {n: c for n, c in counted.items() if not run.cycles or n.startswith("cycle")}
+    """The counts of cycles, some of them if they are many, or of benchmarks if there is none."""
+    names = thinned([n for n in counted if n.startswith("cycle")]) if run.cycles else counted
+    return {name: counted[name] for name in names}
 
 
 def rewards(run: Run) -> Plot | None:
@@ -147,7 +149,7 @@ def rewards(run: Run) -> Plot | None:
 
 def selection(run: Run) -> Plot | None:
     """Samples kept for training, and dropped by each rule, in percent."""
-    cycles = [cycle for cycle in run.cycles if cycle.selection.get("samples")]
+    cycles = thinned([cycle for cycle in run.cycles if cycle.selection.get("samples")])
     if not cycles:
         return None
     records = [cycle.selection for cycle in cycles]

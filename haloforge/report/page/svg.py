@@ -116,13 +116,18 @@ class Plot:
 
 
 def canvas(
-    width: float, height: float, rows: int = 1, ratios: Sequence[float] | None = None
+    width: float,
+    height: float,
+    rows: int = 1,
+    ratios: Sequence[float] | None = None,
+    columns: int = 1,
 ) -> tuple[Figure, list[Axes]]:
-    """An empty figure of this size in inches, and its axes from top to bottom, which share x."""
+    """An empty figure of this size in inches, and its axes row by row, which share x."""
     with matplotlib.rc_context(_STYLE):
         figure = Figure(figsize=(width, height), layout="constrained")
         figure.patch.set_alpha(0)
-        axes = [*figure.subplots(rows, sharex=True, squeeze=False, height_ratios=ratios)[:, 0]]
+        grid = figure.subplots(rows, columns, sharex=True, squeeze=False, height_ratios=ratios)
+        axes = [*grid.flat]
         for each in axes:
             each.patch.set_alpha(0)
             each.spines[["top", "right"]].set_visible(False)
@@ -190,12 +195,12 @@ def errors(axes: Axes, x: Sequence[float], estimates: Sequence[Estimate], **look
     axes.errorbar(x, means, yerr=[below, above], capsize=3, **look)
 
 
-def whole_numbers(axes: Axes, values: Sequence[int]) -> None:
+def whole_numbers(axes: Axes, values: Sequence[int], at_most: int = 10) -> None:
     """Ticks of the x axis at whole numbers: at each of `values` if they are few."""
     if len(values) <= 12:
         axes.set_xticks(list(values))
     else:
-        axes.xaxis.set_major_locator(MaxNLocator(integer=True))
+        axes.xaxis.set_major_locator(MaxNLocator(at_most, integer=True))
 
 
 def legend(figure: Figure, axes: Axes, columns: int) -> None:

@@ -9,6 +9,8 @@ placement:
   engines_sleep: false
   resource: null
   core_share: 1.0
+  short_cycles: false
+  trainers_stay: false
 vllm:
   model: /models/model
   dtype: bfloat16
@@ -33,7 +35,7 @@ vllm:
   language_model_only: true
   tokenizer_mode: hf
   config_format: hf
-  worker_extension_cls: haloforge.rollout.cpu_experts.RepackExperts
+  worker_extension_cls: haloforge.rollout.cpu_weights.CpuWeights
 engine_actor:
   name: engine-0
   num_cpus: 4.0

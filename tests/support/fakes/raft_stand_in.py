@@ -16,9 +16,11 @@ from haloforge.console.progress import Report
 from haloforge.errors import InfraError
 from haloforge.model.adapter import AdapterInfo, finish_training
 from haloforge.model.policy import resolve_policy
+from haloforge.placement import Cluster, place
 from haloforge.raft import cycle as loop
 from haloforge.raft import held_out, rollouts
 from haloforge.raft.held_out import HeldOut
+from haloforge.runtime import staying
 from haloforge.store.layout import METRICS, STATISTICS
 from haloforge.store.run import write_atomic
 from haloforge.store.shards import committed_keys
@@ -81,6 +83,9 @@ class Run:
             first_token_at=lambda policy: None,
             check_memory=lambda policy, *parts: None,
             tokenizer=lambda base: None,
+            placement=place(Cluster(2, 0, 2)),
+            trainer_pool=None,
+            verifier_pool=None,
         )
         session.settings = load_settings(
             None, {f"raft.{key}": flags[key] for key in flags}, assignments
@@ -175,6 +180,7 @@ def beginning(tmp_path, monkeypatch):
     )
     monkeypatch.setenv("HALOFORGE_CACHE", str(tmp_path / "cache"))
     monkeypatch.setattr(loop, "ray", task)
+    monkeypatch.setattr(staying, "alive_nodes", list)
     monkeypatch.setattr(loop, "call", lambda results, failed: results)
 
     def begin(*scores, **given):

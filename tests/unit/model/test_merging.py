@@ -145,7 +145,8 @@ def test_gpus_have_no_lora_layers_that_nothing_can_use(starts):
 
 def test_a_merge_that_would_lose_the_update_is_avoided(starts, capsys):
     names = ["base", "large", "small", "large", "small"]
-    assert starts(0, names) == ["merge bfloat16", "merge float32"]
+    assert starts(0, names, "rollout.engine=vllm") == ["merge bfloat16"]  # it rounds at random
+    assert starts(0, names, "rollout.engine=transformers") == ["merge bfloat16", "merge float32"]
     assert "of its update, so the engines compute in float32" in " ".join(
         capsys.readouterr().err.split()
     )

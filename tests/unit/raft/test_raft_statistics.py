@@ -37,7 +37,8 @@ def test_a_cycle_s_record(tmp_path):
     assert (found["cycle"], found["policy"], found["adapter"]) == (1, "before", "cycle_1_final")
     assert (found["generated_tokens"], found["tokens_per_second"]) == (450, 90.0)
     assert found["programs_per_second"] == 1.8
-    assert found["training"] == {name: TRAINED[name] for name in TRAINED if name != "restarts"}
+    trained = {name: TRAINED[name] for name in TRAINED if name != "restarts"}
+    assert found["training"] == trained | {"grad_norm": None, "clipped_fraction": None}
     assert found["failures"] == {"infra_errors": 1, "engine_restarts": 3, "trainer_restarts": 2}
     assert found["seconds"] == {"saved_to_first_token": 4.0}
     measures = found["held_out"]["measures"]["pass@1"]

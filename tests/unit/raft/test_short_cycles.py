@@ -1,7 +1,10 @@
 """With `raft.problems_per_cycle`, cycles are the steps of one training."""
 
+import json
+import re
 from collections import Counter
 from itertools import chain
+from pathlib import Path
 
 import pytest
 
@@ -10,6 +13,7 @@ from haloforge.config import load_settings
 from haloforge.config.raft import RaftSettings
 from haloforge.errors import HaloforgeError, InfraError, InputError
 from haloforge.raft.derived import raft_training
+from haloforge.raft.difficulty import PASS_RATES
 from haloforge.raft.epochs import Epochs
 from haloforge.report.page import write_page
 from haloforge.report.page.gather import gather
@@ -70,6 +74,35 @@ def test_several_steps_hold_whole_groups(run):
     assert Counter(run.trained[0].batches) == {0: 6, 1: 4}  # each problem has two right samples
 
 
+def test_each_cycle_prints_one_line_and_the_report_has_its_curves(run, capsys):
+    run.go(cycles=30, problems_per_cycle=2)
+    lines = [line for line in capsys.readouterr().err.splitlines() if not line.startswith("raft: ")]
+    assert [line.partition(":")[0] for line in lines] == [
+        f"raft cycle {n}/30" for n in range(1, 31)
+    ]
+    assert re.search(
+        r": reward 0\.500, pass rate 50\.0%, .*trained on 4 of 8, [\d.]+ s$", lines[-1]
+    )
+    assert [record["cycle"] for record in run.records] == [*range(1, 31)]
+    rates = (run.output / PASS_RATES).read_text().splitlines()
+    assert [json.loads(line)["cycle"] for line in rates] == sorted([*range(1, 31)] * 2)
+    assert "16 of 30 cycles are shown" in cycles_table(run.records)
+    page = write_page(run.output).path.read_text()
+    assert "From cycle 1-2 to cycle 29-30: mean reward 0.500 to 0.500; pass rate 50.0%" in page
+
+
+def test_a_cycle_reads_no_more_records_than_the_one_before(run, monkeypatch):
+    reads, read = Counter(), Path.read_text
+
+    def counted(path, *arguments, **options):
+        reads[len(run.trained)] += 1
+        return read(path, *arguments, **options)
+
+    monkeypatch.setattr(Path, "read_text", counted)
+    run.go(cycles=19, problems_per_cycle=2, keep_adapters=2)
+    assert 0 < reads[17] <= reads[5]
+
+
 def test_a_cycle_is_one_pass_whatever_sft_does():
     short = ["raft.problems_per_cycle=4", "train.epochs=5"]
     assert raft_training(load_settings(None, {}, short)).epochs == 1
@@ -97,7 +130,9 @@ def test_a_cycle_with_nothing_to_learn_from_is_skipped(run, capsys, hopeless):
     run.reward = lambda name, index: float(index % 2 and name not in unsolved)
     last = run.go(cycles=3, problems_per_cycle=2, **SCORED)
     trained = [cycle for cycle in (1, 2, 3) if cycle not in hopeless]
-    assert f"raft cycle {hopeless[0]}: warning: skipped" in said(capsys)
+    assert re.search(
+        rf"raft cycle {hopeless[0]}/3: reward 0.000, [^;]*; warning: skipped", said(capsys)
+    )
     assert [each.cycle for each in run.trained] == trained
     assert [each.policy for each in run.trained] == [
         run.start.digest,

@@ -116,6 +116,7 @@ def test_tokens_that_were_kept_are_trained_on(tmp_path):
         "messages": [{"role": "user", "content": "Do a."}],
         "prefix": None,
         "answer_start": "```cpp\nint main() {",
+        "prompt_ids": None,
         "token_ids": [5, 6],
         "logprobs": [-0.5, -1.0],
         "end_of_turn": True,

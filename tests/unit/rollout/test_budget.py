@@ -92,6 +92,7 @@ def sample(tmp_path, monkeypatch):
     monkeypatch.setattr(EnginePool, "restarts", lambda pool: 0)
     monkeypatch.setattr(EnginePool, "facts", lambda pool, timeout_s: [])
     session = SimpleNamespace(
+        verifier_pool=None,
         settings=load_settings(None, {}),
         fleet=Fleet(1, 1, 1.0),
         report=Report(),

@@ -86,6 +86,7 @@ def test_training_that_runs_out_of_memory_is_tried_again_with_less(
         report=Report(),
         observer=unobserved(),
         ran_out_of_memory=False,
+        trainer_pool=None,
         told_adapted=False,
         tokenizer=lambda base: base.tokenizer(),
         gpu_memory_gb=lambda: 80,

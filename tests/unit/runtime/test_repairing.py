@@ -35,6 +35,7 @@ class Machine:
             new_restarts=lambda: 0,
         )
         self.session = SimpleNamespace(
+            verifier_pool=None,
             settings=load_settings(None, {}),
             report=Report(),
             observer=unobserved(),

@@ -47,7 +47,7 @@ def stopped(tmp_path, monkeypatch):
         raise InfraError(str(settings.batch_size))
 
     def begin(gpus):
-        session = SimpleNamespace(report=Report(), observer=unobserved())
+        session = SimpleNamespace(report=Report(), observer=unobserved(), trainer_pool=None)
         session.ran_out_of_memory, session.gpu_memory_gb = False, lambda: None
         session.rest_engines, session.room_for_trainers = lambda: None, lambda: on(gpus)
         session.told_adapted, session.tokenizer = True, lambda _: None

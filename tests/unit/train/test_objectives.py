@@ -19,6 +19,7 @@ from haloforge.train.loop import _Worker
 from haloforge.train.loss import (
     IGNORED,
     Drawn,
+    OnPolicy,
     Reference,
     _head_sees,
     objective_sum,
@@ -259,6 +260,39 @@ def test_dropout_that_is_no_module_is_turned_off_too():
     assert torch.equal(model(tokens).logits, model(tokens).logits)
 
 
+@pytest.mark.parametrize("name", ["grpo", "rloo"])
+def test_one_step_needs_no_pass_of_its_own_for_the_reference(name, model, one_worker):
+    samples, cpu = Samples(), torch.device("cpu")
+    with torch.no_grad():
+        before = alone(model, samples, TEMPERATURE)
+        samples.engines = [(o + 0.05 * torch.randn(len(o))).numpy() for o in before]
+        read = token_logprobs(model, samples, SEQUENCES, TEMPERATURE)
+    objective, gradients = OBJECTIVES[name](TEMPERATURE, MAX_TOKENS), []
+    references = Reference(samples, [(ROWS, read)], cpu), OnPolicy(samples, cpu)
+    for reference in references:
+        model.zero_grad()
+        for part in ([SEQUENCES[0]], SEQUENCES[1:]):
+            objective_sum(model, samples, part, objective, reference, 15.0).backward()
+        gradients.append(torch.cat([weight.grad.flatten() for weight in model.parameters()]))
+    assert (gradients[0] - gradients[1]).norm() < 1e-4 * gradients[0].norm()
+    assert references[1].compare() == pytest.approx(references[0].ratio, abs=1e-3)
+    samples.engines = [each + 1 for each in samples.engines]
+    with pytest.raises(InfraError, match="the engines had another policy"):
+        references[1].compare()
+
+
+def test_tokens_count_as_clipped_if_they_have_no_gradient(model, one_worker):
+    """Rows 0 and 2 have a positive advantage, rows 1 and 3 a negative one."""
+    samples, clipped = Samples(), torch.zeros(())
+    with torch.no_grad():
+        own = alone(model, samples, TEMPERATURE)
+    ratios = (1.3, 1.3, 0.7, 0.7)
+    samples.engines = [(o - log(ratio)).numpy() for o, ratio in zip(own, ratios, strict=True)]
+    objective, drawn = OBJECTIVES["grpo"](TEMPERATURE), Drawn(samples, torch.device("cpu"), {})
+    objective_sum(model, samples, SEQUENCES, objective, drawn, 15.0, clipped)
+    assert clipped == samples.num_trained[[0, 3]].sum()
+
+
 def test_raft_compares_what_its_samples_tell(model, one_worker, tiny_model):
     """The end of turn, which no engine drew, is trained on and left out of the comparison."""
     row = {"prefix": "def twice(n):\n", "token_ids": list(range(5, 25)), "end_of_turn": True}
@@ -270,7 +304,8 @@ def test_raft_compares_what_its_samples_tell(model, one_worker, tiny_model):
     worker = _Worker.__new__(_Worker)
     objective = SimpleNamespace(sampled_at=TEMPERATURE)
     worker.__dict__ |= {"_job": SimpleNamespace(objective=objective), "_settings": TrainSettings()}
-    worker.__dict__ |= {"_engine": model, "_rank": 0, "_num_workers": 1, "_packed": True}
+    resident = SimpleNamespace(engine=model, packs=True, shares=False)
+    worker.__dict__ |= {"_resident": resident, "_rank": 0, "_num_workers": 1}
     close = {"mean": pytest.approx(1, abs=1e-4), "std": pytest.approx(0, abs=1e-3)}
     for examples, ratio in ((told, close), (untold, None)):
         worker._examples = examples

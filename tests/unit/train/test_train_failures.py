@@ -5,49 +5,56 @@ from types import SimpleNamespace
 import pytest
 import ray
 from ray.exceptions import ActorDiedError, NodeDiedError, ObjectLostError, RayTaskError
-from ray.train import ControllerError
+from ray.train import ControllerError, ScalingConfig
 
 from haloforge.errors import InfraError
-from haloforge.train import examples, trainer
+from haloforge.model.places import HERE
+from haloforge.train import examples, pool, trainer
 from haloforge.train.attempts import Attempts
+from haloforge.train.loop import TrainJob
+from haloforge.train.objectives import RAFT
+from haloforge.train.settings import TrainSettings
 
 
 def lost(*_):
     raise ActorDiedError()
 
 
-def fit(folder, progress, monkeypatch):
-    """Of a trainer that ends at once, with this in the place of the actor."""
-    job = SimpleNamespace(progress=progress, settings=SimpleNamespace(max_restarts=0))
-    scaling = SimpleNamespace(use_gpu=False)
-    monkeypatch.setattr(trainer, "_Trainer", lambda *_, **__: SimpleNamespace(fit=lambda: None))
+def fit(folder, monkeypatch, **replies):
+    """Runs a job with an actor whose methods give these replies, and no workers."""
+    methods = dict.fromkeys(("open", "end", "error"), lambda *_: None) | replies
+    progress = SimpleNamespace(**{name: SimpleNamespace(remote=methods[name]) for name in methods})
+    monkeypatch.setattr(pool, "start_progress", lambda folder: progress)
+    monkeypatch.setattr(pool, "_Trainer", lambda *_, **__: SimpleNamespace(fit=lambda: None))
+    for name in ("put", "kill"):
+        monkeypatch.setattr(ray, name, lambda value: value)
+    job = TrainJob("run", None, None, folder, None, HERE, TrainSettings(), RAFT, {}, 1, None, "")
     log = SimpleNamespace(steps=[], begin=lambda history: None)
     attempts = Attempts(folder / "sittings.json", "run", 0.0)
-    trainer._fit(job, scaling, str(folder), log, attempts, None)
+    watch = trainer._logged(log, attempts, None, None)
+    pool.TrainerPool(stays=False).run(job, ScalingConfig(), folder, watch)
     return attempts
 
 
 def test_a_lost_progress_says_how_to_go_on(monkeypatch, tmp_path):
     ended = []
-    method = SimpleNamespace(remote=lambda: None)
-    end = SimpleNamespace(remote=lambda: ended.append(True))
     monkeypatch.setattr(ray, "get", lost)
     with pytest.raises(InfraError, match=r"ActorDiedError.; the same command resumes from the"):
-        fit(tmp_path, SimpleNamespace(take=method, error=method, end=end), monkeypatch)
+        fit(tmp_path, monkeypatch, end=lambda: ended.append(True))
     assert ended, "workers are told to stop"
 
 
 def test_restarts_of_all_attempts_add_up(monkeypatch, tmp_path):
-    """The first beginning of each sitting is none."""
     monkeypatch.setattr(ray, "get", lambda reply: reply)
     for restarts in (2, 4):
-        events = [[], [], []]
-        taken = [events]
-        take = SimpleNamespace(remote=lambda taken=taken: taken.pop() if taken else [])
-        error = SimpleNamespace(remote=lambda: None)
-        assert fit(tmp_path, SimpleNamespace(take=take, error=error), monkeypatch).restarts == (
-            restarts
-        )
+        replies = {"wait": lambda _: ([[], [], []], True), "restarts": lambda: 2}
+        assert fit(tmp_path, monkeypatch, **replies).restarts == restarts
+
+
+def test_workers_that_end_without_finishing_are_an_error(monkeypatch, tmp_path):
+    monkeypatch.setattr(ray, "get", lambda reply: reply)
+    with pytest.raises(InfraError, match="ended before their last step"):
+        fit(tmp_path, monkeypatch, wait=lambda _: ([], False), restarts=lambda: 0)
 
 
 def test_a_failure_before_the_workers_start_says_why():
@@ -57,7 +64,7 @@ def test_a_failure_before_the_workers_start_says_why():
     told = (
         "training failed: ValueError: ProcessGroupNCCL is only supported with GPUs, no GPUs found!"
     )
-    assert str(trainer._unwrapped(error)) == told
+    assert str(pool._unwrapped(error)) == told
 
 
 @pytest.mark.parametrize("error", [ObjectLostError("id", None, ""), NodeDiedError("gone")])

@@ -9,6 +9,8 @@ placement:
   engines_sleep: false
   resource: null
   core_share: 1.0
+  short_cycles: false
+  trainers_stay: false
 vllm:
   model: /models/model
   dtype: bfloat16

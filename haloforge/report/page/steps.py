@@ -1,0 +1,81 @@
+"""The curves of a run of short cycles, each of which is an on-policy step."""
+
+from collections.abc import Sequence
+from statistics import fmean
+from typing import Any, TypeVar
+
+import numpy as np
+
+from haloforge.report.page import svg
+from haloforge.report.page.files import mapping, number
+from haloforge.report.page.run import Cycle, Run
+from haloforge.report.page.svg import Plot
+from haloforge.report.page.words import NONE
+
+_T = TypeVar("_T")
+_MAX_SHOWN = 25
+# Each curve's title, its path in a cycle's record, and its format in tables.
+_CURVES = {
+    "mean reward": (("selection", "mean_reward"), ".3f"),
+    "pass rate": (("selection", "pass_rate"), ".1%"),
+    "entropy, nats per token": (("selection", "health", "nats_per_token"), ".3f"),
+    "tokens of a completion": (("selection", "health", "mean_tokens"), ".0f"),
+    "clipped fraction": (("training", "clipped_fraction"), ".1%"),
+    "gradient norm": (("training", "grad_norm"), ".3g"),
+}
+
+
+def thinned(items: Sequence[_T]) -> Sequence[_T]:
+    """At most 25 evenly spaced items, with the first and the last: more bars cannot be read."""
+    places = np.linspace(0, len(items) - 1, min(len(items), _MAX_SHOWN)).round().astype(int)
+    return [items[place] for place in places]
+
+
+def has_short_cycles(run: Run) -> bool:
+    return bool(mapping(run.settings.get("raft")).get("problems_per_cycle"))
+
+
+def steps(run: Run) -> Plot | None:
+    """Each curve by cycle, with its moving average."""
+    cycles = [cycle for cycle in run.cycles if cycle.selection.get("samples")]
+    if not (cycles and has_short_cycles(run)):
+        return None
+    window = -(-len(cycles) // 20)
+    blocks = [cycles[first : first + window] for first in range(0, len(cycles), window)]
+    columns = {"cycles": [_span(block) for block in blocks]}
+    chart, grid = svg.canvas(svg.WIDE, 5.0, rows=2, columns=3)
+    for index, (axes, (title, (path, form))) in enumerate(zip(grid, _CURVES.items(), strict=True)):
+        points = _points(cycles, path)
+        values = [*points.values()]
+        means = [fmean(values[max(0, end - window) : end]) for end in range(1, len(values) + 1)]
+        axes.plot([*points], values, color=svg.SKY, lw=0.7, label="each cycle")
+        look: Any = {"color": svg.BLUE, "lw": 1.6, "marker": "." if window == 1 else ""}
+        axes.plot([*points], means, label=f"mean of the last {window}", clip_on=False, **look)
+        svg.whole_numbers(axes, [cycle.number for cycle in cycles], at_most=5)
+        svg.styled(axes, x="cycle" if index >= 3 else "", y=title, top=None if any(values) else 1)
+        known = ([*_points(block, path).values()] for block in blocks)
+        columns[title] = [f"{fmean(each):{form}}" if each else NONE for each in known]
+    if window > 1:
+        svg.legend(chart, grid[0], 2)
+    first, last = ({name: column[end] for name, column in columns.items()} for end in (0, -1))
+    changes = "; ".join(f"{title} {first[title]} to {last[title]}" for title in _CURVES)
+    finding = f"From cycle {first['cycles']} to cycle {last['cycles']}: {changes}."
+    table = svg.by_column("Means over cycles", columns)
+    return svg.drawn(chart, "steps", "On-policy steps", finding, table, wide=True)
+
+
+def _span(cycles: Sequence[Cycle]) -> str:
+    first, last = cycles[0].number, cycles[-1].number
+    return str(first) if first == last else f"{first}-{last}"
+
+
+def _points(cycles: Sequence[Cycle], path: Sequence[str]) -> dict[int, float]:
+    """The value at `path` in each record that has one, by cycle."""
+    points = {}
+    for cycle in cycles:
+        section = cycle.record
+        for name in path[:-1]:
+            section = mapping(section.get(name))
+        if (value := number(section.get(path[-1]))) is not None:
+            points[cycle.number] = value
+    return points

@@ -1,0 +1,224 @@
+"""One run of Ray Train, whose workers take training after training."""
+
+import os
+import threading
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+
+import ray
+import ray.train
+from ray.exceptions import OutOfMemoryError, RayActorError, RayError, RayTaskError
+from ray.train import FailureConfig, LoggingConfig, RunConfig, ScalingConfig
+from ray.train.torch import TorchTrainer
+
+from haloforge.errors import HaloforgeError, InfraError, ResourceError, first_line
+from haloforge.ray_internals import PlacementGroupCleanerCallback
+from haloforge.store.layout import OPTIMIZER
+from haloforge.train.loop import PATIENCE_S, TrainJob, train_worker
+from haloforge.train.progress import Event, start_progress
+from haloforge.train.rendezvous import MeetingConfig
+from haloforge.train.settings import TrainSettings
+
+POLL_S = 0.25
+START_ATTEMPTS = 10  # of one minute each, Ray Train's time-out for the placement of workers
+_STOP_S = 30.0
+_READ_AT_EACH_STEP = {"learning_rate", "batch_size", "micro_batch_tokens", "epochs"}
+
+Watcher = Callable[[Sequence[Event], int], None]
+"""Takes the new events of a job, and the number of new restarts, a few times a second."""
+
+
+class TrainerPool:
+    """Workers that start with the first job. If the pool `stays`, they keep the model and the
+    optimizer for the next job; if it `rests`, they leave their GPUs to engines meanwhile.
+
+    Each job also names its start as files. Workers that have died load those, and so do new
+    workers, which replace these if a job does not start from the result of the last one.
+    """
+
+    def __init__(self, stays: bool = True, rests: bool = False) -> None:
+        self.stays, self._rests = stays, rests
+        self._run: _Run | None = None
+        self._holds: Any = None
+        self.tuned: dict[str, TrainSettings] = {}
+        """Settings that were chosen for its GPUs, by a digest of those that were asked for."""
+
+    @property
+    def is_running(self) -> bool:
+        return self._run is not None
+
+    @property
+    def is_resting(self) -> bool:
+        """Whether workers hold some memory of GPUs that engines use."""
+        return self.is_running and self._rests
+
+    def run(self, job: TrainJob, scaling: ScalingConfig, folder: Path, watch: Watcher) -> None:
+        """Returns when the files of the finished `job` are in `folder`. Raises as `train` does."""
+        start = job.adapter_path or job.base_path, job.moments and job.moments.folder
+        stays = self.stays and job.moments is not None
+        try:
+            if self._run is not None:
+                # A new run after a death, so that each job has all of `train.max_restarts`.
+                if died := self._run.has_lost_workers():
+                    watch([], 1)
+                if died or self._holds != _state(job, scaling, *start):
+                    self.stop()
+            run = self._run = self._run or _Run(scaling, job.settings.max_restarts, folder)
+            run.train(replace(job, rests=stays and self._rests), folder, watch)
+            self._holds = _state(job, scaling, folder, folder / OPTIMIZER)
+        except BaseException:
+            self.stop()
+            raise
+        if run.restarts or not stays:
+            self.stop()
+
+    def stop(self) -> None:
+        """Ends the workers; the next job starts others."""
+        run, self._run = self._run, None
+        if run is not None:
+            run.stop()
+
+
+def _state(job: TrainJob, scaling: ScalingConfig, weights: Path, moments: Path | None) -> Any:
+    """All that a worker holds. Files are identified by what renaming their folder preserves."""
+    files = [
+        (stat.st_ino, stat.st_size, stat.st_mtime_ns)
+        for folder in filter(None, (weights, moments))
+        for stat in map(Path.stat, sorted(folder.glob("*.safetensors")))
+    ]
+    base = job.base_path if job.settings.use_lora else None
+    settings = job.settings.model_dump(exclude=_READ_AT_EACH_STEP)
+    workers = scaling.num_workers, scaling.resources_per_worker, job.threads
+    return files, base, settings, workers, job.deepspeed, job.probe, job.objective.has_ratio
+
+
+class _Run:
+    """A run of Ray Train in a thread: `fit` blocks, and in the main thread it would replace the
+    handler of SIGINT for good."""
+
+    def __init__(self, scaling: ScalingConfig, max_restarts: int, folder: Path) -> None:
+        # Preempted workers are restarted like any others that died: no watcher is needed.
+        os.environ.setdefault("RAY_TRAIN_ENABLE_PREEMPTION_WATCHER", "0")
+        self.restarts = 0
+        self._progress = start_progress(folder)
+        self._storage = TemporaryDirectory(prefix="haloforge-ray-train-")
+        self._errors: list[Exception] = []
+        trainer = _Trainer(
+            train_worker,
+            train_loop_config={"progress": self._progress},
+            scaling_config=scaling,
+            torch_config=MeetingConfig(
+                backend="nccl" if scaling.use_gpu else "gloo", timeout_s=PATIENCE_S
+            ),
+            run_config=RunConfig(
+                name="train",
+                storage_path=self._storage.name,
+                failure_config=FailureConfig(
+                    max_failures=max_restarts,
+                    controller_failure_limit=START_ATTEMPTS,
+                    max_preemption_failures=max_restarts,
+                ),
+                logging_config=LoggingConfig(log_level="CRITICAL"),
+            ),
+        )
+
+        def fit() -> None:
+            try:
+                trainer.fit()
+            except Exception as error:
+                self._errors.append(error)
+
+        self._thread = threading.Thread(target=fit, name="ray-train", daemon=True)
+        self._thread.start()
+
+    def has_lost_workers(self) -> bool:
+        try:
+            return bool(ray.get(self._progress.restarts.remote())) or not self._thread.is_alive()
+        except RayError:
+            return True
+
+    def train(self, job: TrainJob, folder: Path, watch: Watcher) -> None:
+        progress = self._progress
+        _reply(progress.open.remote([ray.put(replace(job, progress=progress))], folder))
+        alive = True
+        while alive:
+            alive = self._thread.is_alive()  # before the last events are taken
+            events, finished = _reply(progress.wait.remote(POLL_S))
+            known, self.restarts = self.restarts, _reply(progress.restarts.remote())
+            watch(events, self.restarts - known)
+            if finished:
+                return
+        if (error := _reply(progress.error.remote())) is not None:
+            raise error
+        if self._errors:
+            raise _unwrapped(self._errors[0]) from self._errors[0]
+        raise InfraError("the training workers ended before their last step")
+
+    def stop(self) -> None:
+        with suppress(RayError):
+            self._progress.end.remote()
+        self._thread.join(_STOP_S)
+        ray.kill(self._progress)
+        self._storage.cleanup()
+
+
+class _Trainer(TorchTrainer):
+    """TorchTrainer without its detached placement group cleaner.
+
+    The cleaner may ask another Ray on this machine whether the controller is alive, and then remove
+    the workers of a healthy run. A dead controller ends the driver's run here, which frees them.
+    """
+
+    def _create_default_callbacks(self) -> list[Any]:
+        return [
+            callback
+            for callback in super()._create_default_callbacks()
+            if not isinstance(callback, PlacementGroupCleanerCallback)
+        ]
+
+
+def _reply(call: Any) -> Any:
+    """The result of a call to `Progress`. Raises InfraError where it died."""
+    try:
+        return ray.get(call)
+    except RayError as error:
+        raise InfraError(
+            f"the process that collects a training's steps was lost ({type(error).__name__}); the "
+            "same command resumes from the last checkpoint"
+        ) from error
+
+
+def _unwrapped(error: Exception) -> Exception:
+    """Our own error inside the one that Ray Train raised, or an InfraError of one line."""
+    if isinstance(error, ray.train.WorkerGroupError):
+        failures = [
+            (rank, getattr(failure, "health_check_failure", failure))
+            for rank, failure in sorted(error.worker_failures.items())
+        ]
+        for _, failure in failures:
+            if isinstance(failure, HaloforgeError):
+                return failure
+            if isinstance(failure, OutOfMemoryError):
+                return ResourceError(
+                    "Ray ended a training worker as its node ran out of memory: lower "
+                    "train.workers, train.micro_batch_size or train.max_length, or set "
+                    "train.zero_stage=3"
+                )
+        rank, failure = failures[0]
+        died = isinstance(failure, RayActorError)
+        how = "died" if died else f"failed: {type(failure).__name__}"
+        return InfraError(f"training worker {rank} {how}: {first_line(failure)}")
+    if isinstance(error, ray.train.TrainingFailedError) and "startup timed out" in str(error):
+        return ResourceError(
+            f"the training workers found no free place for {START_ATTEMPTS} minutes: "
+            "lower train.workers, or free CPUs or GPUs that others have booked"
+        )
+    if isinstance(error, ray.train.ControllerError):
+        error = error.controller_failure
+    if isinstance(error, RayTaskError):  # whose text is a traceback
+        error = error.cause
+    return InfraError(f"training failed: {type(error).__name__}: {first_line(error)}")

@@ -1,0 +1,143 @@
+"""Computes the tokens that rows begin with, such as a group's prompt, once for all of them.
+
+Rows are sorted, and each adds to a sequence only what differs from the row before it. The sequence
+is then a prefix tree in depth-first order, in which a token attends to its ancestors and has the
+position that it has in its rows. Losses and gradients are those of separate rows.
+"""
+
+from collections.abc import Sequence
+from typing import Any, NamedTuple
+
+import numpy as np
+import numpy.typing as npt
+import torch
+
+from haloforge.model.architecture import layer_configs
+from haloforge.train.examples import Examples
+from haloforge.train.plan import StepPlan
+from haloforge.train.settings import MICRO_BATCH_TOKENS, TrainSettings
+
+Indices = npt.NDArray[np.int64]
+MicroBatches = list[list[list[list[int]]]]
+"""Rows as `[worker][micro-batch][sequence][row]`."""
+Row = tuple[npt.NDArray[np.int32], npt.NDArray[np.bool_]]
+
+_WORTH = 0.8  # trees have longer attention, so they must save at least a fifth of the tokens
+_SIZES = 8  # limits on the size of a tree that are tried
+_WINDOWS = ("sliding_window", "attention_chunk_size", "window_size", "max_position_embeddings")
+
+
+class Tree(list[int]):
+    """The rows of a sequence that shares their common tokens."""
+
+
+class Forest(NamedTuple):
+    """A micro-batch of trees. `tokens`, `positions` and `ends` are [trees, tokens of the largest];
+    the descendants of a token follow it up to its index in `ends`. For each trained token of each
+    row, `sources` has the flat index of the token before it, and `targets` the token itself."""
+
+    tokens: Indices
+    positions: Indices
+    ends: Indices
+    sources: Indices
+    targets: Indices
+
+    @classmethod
+    def of(cls, trees: Sequence[Sequence[Row]]) -> "Forest":
+        shared = [_shared_lengths([ids for ids, _ in tree]) for tree in trees]
+        sizes = (sum(len(ids) for ids, _ in tree) for tree in trees)
+        width = max(size - int(each.sum()) for size, each in zip(sizes, shared, strict=True))
+        tokens, positions = np.zeros((2, len(trees), width), np.int64)
+        ends = np.tile(np.arange(1, width + 1), (len(trees), 1))  # padding sees only itself
+        sources, targets = [], []
+        for number, tree in enumerate(trees):
+            path, size = np.zeros(0, np.int64), 0
+            for (ids, trained), common in zip(tree, shared[number], strict=True):
+                new = np.arange(size, size + len(ids) - common)
+                path, size = np.concatenate([path[:common], new]), size + len(new)
+                tokens[number, path], positions[number, path] = ids, np.arange(len(ids))
+                ends[number, path] = size
+                sources.append(number * width + path[:-1][trained[1:]])
+                targets.append(ids[1:][trained[1:]].astype(np.int64))
+        return cls(tokens, positions, ends, np.concatenate(sources), np.concatenate(targets))
+
+    def attention_mask(self, device: torch.device, dtype: torch.dtype) -> torch.Tensor:
+        """What is added to the attention scores, [trees, 1, queries, keys]."""
+        ends = torch.from_numpy(self.ends).to(device)
+        keys = torch.arange(ends.shape[1], device=device)
+        hidden = (keys > keys[:, None]) | (ends[:, None, None, :] <= keys[:, None])
+        return torch.zeros_like(hidden, dtype=dtype).masked_fill_(hidden, torch.finfo(dtype).min)
+
+
+def _limits(config: Any, settings: TrainSettings) -> tuple[int, int]:
+    """The maximum number of tokens in a tree: by memory and the cost of attention, and by the
+    model's attention window, which a tree's mask replaces."""
+    usual = MICRO_BATCH_TOKENS["gpu"]
+    windows = (getattr(layer, name, None) for layer in layer_configs(config) for name in _WINDOWS)
+    window = min((each for each in windows if isinstance(each, int) and each > 0), default=2**31)
+    return min(settings.micro_batch_tokens or usual, usual, 2 * settings.max_length), window
+
+
+def as_trees(
+    examples: Examples, packed: MicroBatches, settings: TrainSettings, config: Any
+) -> MicroBatches:
+    """The rows of `packed` as micro-batches of trees, or `packed` itself if that is about as cheap.
+    `config` is that of the model."""
+    rows = [row for worker in packed for batch in worker for sequence in batch for row in sequence]
+    ids = {row: examples.row(row)[0] for row in rows}
+    rows.sort(key=lambda row: (ids[row].tobytes(), row))
+    lengths, shared = examples.length[rows], _shared_lengths([ids[row] for row in rows])
+    longest, total = int(lengths.max()), int(lengths.sum() - shared.sum())
+    usual, window = _limits(config, settings)
+    if longest > window or total > _WORTH * lengths.sum():
+        return packed
+    best, least = packed, _WORTH * _slowest(packed, examples.lengths())
+    largest = min(max(usual, 2 * longest), window, total)
+    # Smaller trees repeat more prompts, but are divided more evenly among the workers.
+    for limit in np.linspace(largest, longest, _SIZES if len(packed) > 1 else 1, endpoint=False):
+        spans = _spans(lengths, shared, int(limit))
+        sizes = [int(lengths[a:b].sum() - shared[a + 1 : b].sum()) for a, b in spans]
+        plan = StepPlan(sizes, len(sizes), epochs=1, seed=0)
+        dealt = plan.micro_batches(0, len(packed), settings, packed=False)
+        if (tokens := _slowest(dealt, sizes)) < least:
+            trees: list[list[int]] = [Tree(rows[a:b]) for a, b in spans]
+            best = [[[trees[each] for [each] in batch] for batch in worker] for worker in dealt]
+            least = tokens
+    return best
+
+
+def _slowest(batches: MicroBatches, lengths: Sequence[int]) -> int:
+    """The tokens, padding included, of the worker that has the most."""
+
+    def padded(batch: list[list[int]]) -> int:
+        return len(batch) * max((sum(lengths[row] for row in each) for each in batch), default=0)
+
+    return max(sum(map(padded, worker)) for worker in batches)
+
+
+def _shared_lengths(rows: Sequence[npt.NDArray[np.int32]]) -> Indices:
+    """How many first tokens each row has in common with the one before it."""
+    shared = np.zeros(len(rows), np.int64)
+    for number in range(1, len(rows)):
+        before, row = rows[number - 1], rows[number]
+        both = min(len(before), len(row))
+        shared[number] = np.append(before[:both] != row[:both], True).argmax()
+    return shared
+
+
+def _spans(lengths: npt.NDArray[np.int32], shared: Indices, limit: int) -> list[tuple[int, int]]:
+    """Divides the rows into trees of at most `limit` tokens, with the fewest tokens in all. A tree
+    that begins at a row repeats what that row shares. Returns the start and end of each."""
+    upto = np.concatenate([[0], np.cumsum(lengths - shared)])
+    repeated, starts, first = np.zeros(len(upto), np.int64), [0], 0
+    for end in range(1, len(upto)):
+        while upto[end] - upto[first] + shared[first] > limit:
+            first += 1
+        costs = repeated[first:end] + shared[first:end]
+        starts.append(first + int(costs.argmin()))
+        repeated[end] = costs.min()
+    spans, end = [], len(lengths)
+    while end:
+        spans.append((starts[end], end))
+        end = starts[end]
+    return spans[::-1]

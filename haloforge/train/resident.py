@@ -1,0 +1,69 @@
+"""The policy that a worker holds, from one training to the next."""
+
+import gc
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+import torch
+
+from haloforge.model.probe import Probe
+from haloforge.train.loss import rows_stay_apart, trees_are_exact
+from haloforge.train.settings import TrainSettings
+
+
+class Resident:
+    """A DeepSpeed `engine` with the policy in these folders. All ranks create it together.
+
+    `packs` says that rows may be concatenated, `shares` that they may form prefix trees. `probe`
+    is that of the last training that this engine has finished.
+    """
+
+    def __init__(
+        self,
+        base: Path,
+        adapter: Path | None,
+        settings: TrainSettings,
+        deepspeed: Mapping[str, Any],
+    ) -> None:
+        from haloforge.train.engine import start_engine
+
+        self.engine = start_engine(base, adapter, settings, deepspeed)
+        self.packs = self._on_all_ranks(rows_stay_apart(self.engine))
+        self.shares = self.packs and self._on_all_ranks(trees_are_exact(self.engine))
+        self.probe: Probe | None = None
+        self._on_host: dict[torch.nn.Parameter, torch.Tensor] = {}
+
+    def _on_all_ranks(self, holds: bool) -> bool:
+        failures = torch.tensor(float(not holds), device=self.engine.device)
+        torch.distributed.all_reduce(failures)
+        return not failures
+
+    def rest(self) -> None:
+        """Leaves the GPU to an engine: only the adapter and its optimizer stay there. The frozen
+        weights are copied to the host once, as they never change. Not for ZeRO 3."""
+        for weight in self.engine.module.parameters():
+            if not weight.requires_grad:
+                if weight not in self._on_host:
+                    self._on_host[weight] = weight.data.to("cpu", copy=True)
+                weight.data = self._on_host[weight]
+        _free_memory()
+
+    def wake(self) -> None:
+        """Undoes `rest`."""
+        for weight, stored in self._on_host.items():
+            weight.data = stored.to(self.engine.device, copy=True)
+
+    def destroy(self) -> None:
+        self.engine.destroy()
+        # DeepSpeed keeps ZeRO 3's modules in global places: free what they hold.
+        self.engine.optimizer = None
+        for weight in self.engine.module.parameters():
+            vars(weight).clear()
+        del self.engine
+        _free_memory()
+
+
+def _free_memory() -> None:
+    gc.collect()
+    torch.cuda.empty_cache()

@@ -1,0 +1,33 @@
+# GRPO with LoRA on a node of eight GPUs. NOT RUN: no GPU was at hand.
+#
+#   halo-forge data prepare --dataset deepcoder --for problems --output data/deepcoder.jsonl
+#   halo-forge raft train --config jobs/grpo.yaml
+#
+# The values are those of "Replicating DeepCoder with Tinker": tinker_cookbook/recipes/code_rl in
+# github.com/thinking-machines-lab/tinker-cookbook at 0cc638fc. It reports 33.8% pass@1 on
+# LiveCodeBench v6 before and 42.7% after these 100 steps. docs/raft.md says what differs here.
+model: Qwen/Qwen3-4B-Instruct-2507
+language: python
+rollout:
+  max_tokens: 24576
+  max_model_len: 32768
+train:
+  max_length: 32768
+  schedule: constant
+  warmup_ratio: 0
+  lora:
+    rank: 32
+raft:
+  prompts: data/deepcoder.jsonl
+  output: models/grpo
+  objective: dr-grpo  # the reward minus the group's mean, summed over tokens
+  cycles: 100
+  problems_per_cycle: 128
+  samples_per_prompt: 8
+  temperature: 1.0
+  learning_rate: 4.0e-5
+  keep_adapters: 2
+plan:
+  gpus_per_node: 8
+  cpus_per_node: 96
+  node_memory_gb: 1000

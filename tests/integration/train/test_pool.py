@@ -1,0 +1,75 @@
+"""Workers that stay end with the weights of one training, also if they die in between."""
+
+import psutil
+import pytest
+
+from haloforge.store.layout import OPTIMIZER
+from haloforge.train.moments import Moments
+from haloforge.train.pool import TrainerPool
+from haloforge.train.record import Record
+from haloforge.train.settings import LoraSettings, TrainSettings
+from haloforge.train.trainer import train
+from tests.support.processes import family, living
+from tests.support.trained import assert_same, losses, wait_for_free_cpus, weights
+
+pytestmark = [pytest.mark.ray, pytest.mark.usefixtures("local_ray")]
+RATE, STEPS = 1e-3, 5
+
+
+def group(step):
+    prompt = [*range(10 + step, 40 + step)]
+    return [
+        Record([*prompt, 50, 60 + n, 70 + step], [False] * 30 + [True] * 3, None, n - 1.5, step)
+        for n in range(4)
+    ]
+
+
+def how(**given):
+    fixed = {"schedule": "constant", "warmup_ratio": 0, "epochs": 1, "learning_rate": RATE}
+    return TrainSettings(lora=LoraSettings(rank=4, dropout=0.1), **fixed, **given), 0.5, 1
+
+
+def workers():
+    found = living(family(psutil.Process().pid))
+    return {each.pid for each in found if "RayTrainWorker" in " ".join(each.cmdline())}
+
+
+@pytest.fixture
+def pool():
+    made = TrainerPool(rests=True)
+    yield made
+    made.stop()
+    wait_for_free_cpus()
+
+
+@pytest.mark.parametrize(
+    "given",
+    [{"dtype": "fp32"}, {"dtype": "bf16"}, {"dtype": "bf16", "zero_stage": 2, "workers": 2}],
+    ids=lambda given: "-".join(map(str, given.values())),
+)
+def test_steps_equal_one_training_with_a_kill_in_between(tiny_model, tmp_path, pool, given):
+    every = [record for step in range(STEPS) for record in group(step)]
+    whole = train(every, tiny_model, None, tmp_path / "whole", *how(**given))
+    wait_for_free_cpus()
+    adapter, moments, seen, restarts = None, Moments(), [], []
+    for step in range(STEPS):
+        if step == 2:
+            psutil.Process(max(seen[-1])).kill()
+        output = tmp_path / str(step)
+        arguments = group(step), tiny_model, adapter, output, *how(**given)
+        result = train(*arguments, moments=moments, pool=pool)
+        adapter, moments = result.path, Moments.read(result.path / OPTIMIZER)
+        seen.append(workers())
+        restarts.append(result.restarts)
+    assert seen[0] == seen[1] != seen[3] == seen[4] and len(seen[4]) == given.get("workers", 1)
+    assert (moments.steps, restarts) == (STEPS, [0, 0, 1, 0, 0])
+    assert [losses(tmp_path / str(step))[0] for step in range(STEPS)] == losses(tmp_path / "whole")
+    assert_same(weights(adapter), weights(whole.path), 1e-4 * RATE)
+
+
+def test_a_job_from_another_start_does_not_continue_from_memory(tiny_model, tmp_path, pool):
+    first, again = (
+        train(group(0), tiny_model, None, tmp_path / name, *how(), moments=Moments(), pool=pool)
+        for name in ("first", "again")
+    )
+    assert_same(weights(again.path), weights(first.path), 1e-9)

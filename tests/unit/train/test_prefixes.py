@@ -1,0 +1,141 @@
+"""Prefix trees give the log-probabilities and gradients of separate rows, from fewer tokens."""
+
+from itertools import chain, pairwise, product
+
+import numpy as np
+import pytest
+import torch
+from transformers import AutoConfig, AutoModelForCausalLM
+
+from haloforge.train.examples import encode_rows
+from haloforge.train.loss import token_logprobs, trees_are_exact
+from haloforge.train.plan import StepPlan
+from haloforge.train.prefixes import Forest, Tree, _spans, as_trees
+from haloforge.train.record import Record
+from haloforge.train.settings import TrainSettings
+
+SIZES = {"vocab_size": 64, "hidden_size": 32, "intermediate_size": 48, "num_hidden_layers": 2}
+SIZES |= {"num_attention_heads": 4, "num_key_value_heads": 2, "head_dim": 8, "pad_token_id": 0}
+SETTINGS = TrainSettings(micro_batch_tokens=128, max_length=256)
+
+
+def model_of(kind, **given):
+    torch.manual_seed(0)
+    config = AutoConfig.for_model(kind, **SIZES | {"initializer_range": 0.2} | given)
+    return AutoModelForCausalLM.from_config(config)
+
+
+def groups(random, problems=3, samples=6, prompt=30, completion=12):
+    """Few distinct tokens, so that completions share beginnings, repeat, or end inside others."""
+    records, system = [], random.integers(1, 64, 5).tolist()
+    for _ in range(problems):
+        asked = system + random.integers(1, 64, random.integers(prompt // 2, prompt)).tolist()
+        for _ in range(samples):
+            answer = random.integers(1, 3, random.integers(1, completion)).tolist()
+            mask = [False] * len(asked) + [True, *(random.random(len(answer) - 1) < 0.8).tolist()]
+            records.append(Record(asked + answer, mask, weight=random.normal()))
+    return [records[index] for index in random.permutation(len(records))]
+
+
+def laid_out(examples, config, workers=1, settings=SETTINGS):
+    plan = StepPlan(examples.lengths(), len(examples), epochs=1, seed=0)
+    return as_trees(examples, plan.micro_batches(0, workers, settings), settings, config)
+
+
+def tokens_of(examples, batch):
+    return Forest.of([[examples.row(row) for row in tree] for tree in batch]).tokens.size
+
+
+def learned(model, examples, batches):
+    """Each row's log-probabilities, and the gradient of their weighted sum."""
+    model.zero_grad()
+    found = {}
+    for batch in filter(None, batches):
+        rows = [*chain(*batch)]
+        logprobs = token_logprobs(model, examples, batch, 0.7)
+        own = dict(zip(rows, logprobs.split(examples.num_trained[rows].tolist()), strict=True))
+        sum(float(examples.weight[row]) * each.sum() for row, each in own.items()).backward()
+        found |= own
+    gradient = [each.grad.flatten() for each in model.parameters() if each.grad is not None]
+    return torch.cat([found[row] for row in range(len(examples))]).detach(), torch.cat(gradient)
+
+
+@pytest.mark.parametrize(
+    "kind, given",
+    [
+        ("llama", {}),
+        ("llama", {"attn_implementation": "eager"}),
+        ("qwen3", {}),
+        ("gemma2", {"sliding_window": 64}),
+        ("mistral", {"sliding_window": 64}),
+        ("qwen3_moe", {"num_experts": 4, "num_experts_per_tok": 2, "moe_intermediate_size": 8}),
+    ],
+)
+@pytest.mark.parametrize("seed", range(3))
+def test_gradients_are_those_of_separate_rows(tiny_model, kind, given, seed):
+    model = model_of(kind, **given)
+    assert trees_are_exact(model)
+    if seed == 2:
+        model.gradient_checkpointing_enable({"use_reentrant": False})
+    examples, _ = encode_rows(groups(np.random.default_rng(seed)), tiny_model, 256)
+    batches = [*chain(*laid_out(examples, model.config, workers=seed + 1))]
+    assert all(isinstance(tree, Tree) for batch in batches for tree in batch)
+    assert sorted(chain(*chain(*batches))) == [*range(len(examples))]
+    shared = learned(model, examples, batches)
+    alone = learned(model, examples, [[[row]] for row in range(len(examples))])
+    for found, expected in zip(shared, alone, strict=True):
+        assert (found - expected).norm() < 1e-5 * expected.norm()
+
+
+def test_a_long_prompt_is_computed_once(tiny_model):
+    random = np.random.default_rng(0)
+    prompts = random.integers(1, 64, (4, 1000)).tolist()
+    records = [
+        Record(prompt + random.integers(1, 64, 100).tolist(), [False] * 1000 + [True] * 100)
+        for prompt in prompts
+        for _ in range(8)
+    ]
+    examples, _ = encode_rows(records, tiny_model, 2048)
+    config = model_of("llama", max_position_embeddings=4096).config
+    settings = TrainSettings(micro_batch_tokens=1024)
+    for workers, most in ((1, 4 * 1800), (4, 1800), (8, 1500)):
+        for batches in laid_out(examples, config, workers, settings):
+            assert 0 < sum(tokens_of(examples, batch) for batch in batches) <= most
+
+
+def test_rows_stay_separate_if_they_share_little_or_exceed_the_window(tiny_model):
+    random = np.random.default_rng(0)
+    for records, window in ((groups(random, 12, 1), 4096), (groups(random), 16)):
+        examples, _ = encode_rows(records, tiny_model, 256)
+        [batches] = laid_out(examples, model_of("mistral", sliding_window=window).config)
+        assert not any(isinstance(sequence, Tree) for sequence in chain(*batches))
+
+
+@pytest.mark.parametrize(
+    "kind, given",
+    [
+        ("lfm2", {"layer_types": ["conv", "full_attention"]}),
+        ("mamba", {}),
+        ("bloom", {}),
+    ],
+)
+def test_the_probe_refuses_models_that_a_mask_does_not_control(kind, given):
+    model = model_of(kind, **given)
+    assert not trees_are_exact(model) and model.training
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_no_division_has_fewer_tokens(seed):
+    random = np.random.default_rng(seed)
+    lengths = random.integers(5, 20, 8)
+    shared = np.array([0, *(random.integers(0, min(pair) + 1) for pair in pairwise(lengths))])
+    limit = int(random.integers(20, 50))
+
+    def sizes(starts):
+        spans = zip(starts, [*starts[1:], len(lengths)], strict=True)
+        return [lengths[a:b].sum() - shared[a + 1 : b].sum() for a, b in spans]
+
+    every = (sizes([0, *np.flatnonzero(cuts) + 1]) for cuts in product([0, 1], repeat=7))
+    found = sizes([start for start, _ in _spans(lengths, shared, limit)])
+    assert max(found) <= limit
+    assert sum(found) == min(sum(each) for each in every if max(each) <= limit)
