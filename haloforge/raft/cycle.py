@@ -19,7 +19,7 @@ from haloforge.model.policy import Policy
 from haloforge.raft import difficulty
 from haloforge.raft.derived import as_begun, raft_objective, raft_sampling, raft_training
 from haloforge.raft.difficulty import Plan
-from haloforge.raft.health import FEW_STEPS
+from haloforge.raft.health import FEW_STEPS, OFF_POLICY_STEPS
 from haloforge.raft.held_out import HeldOut
 from haloforge.raft.policies import Policies
 from haloforge.raft.rollouts import Rollouts
@@ -238,6 +238,11 @@ class _Run(Rollouts):
                 f"{steps} steps are too few to learn much from: in the next run raise "
                 "raft.samples_per_prompt, raft.keep_top_percent or raft.epochs, or lower "
                 "train.batch_size"
+            )
+        if steps > OFF_POLICY_STEPS and not (short or self.objective.best_only or cycle > 1):
+            lines.append(
+                f"{steps:,} steps of {self.rules.objective} on the samples of one policy are far "
+                "off-policy; TRL makes 1 and verl 4: in the next run set raft.problems_per_cycle"
             )
         most, length = self.sampling.most_tokens, self.training.max_length
         if most >= length and (cycle == 1 or not short):

@@ -16,6 +16,8 @@ from haloforge.verify.answers import Answer
 Array = np.ndarray[Any, Any]
 FEW_STEPS = 10
 """A cycle with fewer optimizer steps gets a warning."""
+OFF_POLICY_STEPS = 16
+"""So does a first cycle with more, if it learns from advantages."""
 WINDOW = 10
 """Short cycles are compared in means of this many, as each has few problems and other ones."""
 ENTROPY_FALL = 0.5

@@ -154,8 +154,9 @@ class _Worker:
 
     def _load(self, base: Path, adapter: Path | None) -> Resident:
         """Loads the policy in these folders of the driver."""
-        here = self._job.places.here
-        return Resident(here(base), adapter and here(adapter), self._settings, self._job.deepspeed)
+        job, here = self._job, self._job.places.here
+        folders = here(base), adapter and here(adapter)
+        return Resident(*folders, self._settings, job.deepspeed, job.probe)
 
     def run(self) -> Resident:
         """Trains, and tells the driver when all ranks are ready for the next job."""

@@ -306,23 +306,26 @@ def rows_stay_apart(engine: Any) -> bool:
 
 
 @torch.no_grad()
-def trees_are_exact(engine: Any) -> bool:
+def trees_are_exact(engine: Any, text: Sequence[int] = ()) -> bool:
     """Whether a prefix tree gives the log-probabilities of separate rows. A model may refuse its
     mask, or look at neighbouring tokens in other ways than attention.
 
     Sums are rounded in another order, so the error is held against the effect of the first branch
-    on the second if nothing hides it.
+    on the second if nothing hides it. `text` should be the tokens of a real text: on others a
+    trained model in bf16 has far larger rounding errors.
     """
-    prompt, first, second = np.arange(1, 3 * _PROBE_TOKENS + 1, dtype=np.int32).reshape(3, -1)
-    trained = np.arange(2 * _PROBE_TOKENS) >= _PROBE_TOKENS
+    size = 2 * _PROBE_TOKENS
+    ids = np.array(text if len(text) >= 3 * size else range(1, 3 * size + 1), np.int32)
+    prompt, second, first = ids[:size], ids[size : 2 * size], ids[-size:]
+    trained = np.arange(2 * size) >= size
     tree = [(np.concatenate([prompt, branch]), trained) for branch in (first, second)]
     engine.eval()
     try:
         alone, mixed = (
-            torch.tensor(score_tokens(engine, np.concatenate(parts).tolist())[-_PROBE_TOKENS:])
+            torch.tensor(score_tokens(engine, np.concatenate(parts).tolist())[-size:])
             for parts in ([prompt, second], [prompt, first, second])
         )
-        shared = _forest_logprobs(engine, Forest.of([tree]))[-_PROBE_TOKENS:].cpu()
+        shared = _forest_logprobs(engine, Forest.of([tree]))[-size:].cpu()
     except torch.OutOfMemoryError:
         raise
     except (RuntimeError, ValueError, TypeError, IndexError, AssertionError):

@@ -1,7 +1,7 @@
 """The policy that a worker holds, from one training to the next."""
 
 import gc
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -15,8 +15,9 @@ from haloforge.train.settings import TrainSettings
 class Resident:
     """A DeepSpeed `engine` with the policy in these folders. All ranks create it together.
 
-    `packs` says that rows may be concatenated, `shares` that they may form prefix trees. `probe`
-    is that of the last training that this engine has finished.
+    `packs` says that rows may be concatenated, `shares` that they may form prefix trees, which is
+    tried on the tokens in `text`. `probe` is that of the last training that this engine has
+    finished.
     """
 
     def __init__(
@@ -25,12 +26,13 @@ class Resident:
         adapter: Path | None,
         settings: TrainSettings,
         deepspeed: Mapping[str, Any],
+        text: Sequence[int],
     ) -> None:
         from haloforge.train.engine import start_engine
 
         self.engine = start_engine(base, adapter, settings, deepspeed)
         self.packs = self._on_all_ranks(rows_stay_apart(self.engine))
-        self.shares = self.packs and self._on_all_ranks(trees_are_exact(self.engine))
+        self.shares = self.packs and self._on_all_ranks(trees_are_exact(self.engine, text))
         self.probe: Probe | None = None
         self._on_host: dict[torch.nn.Parameter, torch.Tensor] = {}
 

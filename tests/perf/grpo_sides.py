@@ -38,11 +38,11 @@ COMMON = {
     "benchmark.samples": 4,
 }
 TRL = {
+    "trl-4": {"per_device_train_batch_size": 4},
     "trl-8": {"per_device_train_batch_size": 8},
-    "trl-32": {"per_device_train_batch_size": 32},
-    "trl-vllm": {"per_device_train_batch_size": 8, "use_vllm": True},
+    "trl-vllm": {"per_device_train_batch_size": 4, "use_vllm": True},
     "trl-batching": {
-        "per_device_train_batch_size": 8,
+        "per_device_train_batch_size": 4,
         "use_transformers_continuous_batching": True,
     },
 }

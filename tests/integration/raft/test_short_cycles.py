@@ -5,10 +5,12 @@ import shutil
 import subprocess
 import sys
 
+import pyarrow.parquet as pq
 import pytest
 
 from haloforge.store import remote
-from haloforge.store.layout import STATISTICS
+from haloforge.store.layout import STATISTICS, TRAINED, CycleFolder
+from haloforge.tasks.chat import tokenizer_in
 from tests.support.builders.tiny import ONE_OR_TWO, make_scripted_model
 from tests.support.runs import jsonl, sample_ids
 from tests.support.stored_run import RUN, stored
@@ -52,3 +54,32 @@ def test_an_epoch_with_a_hopeless_problem(tmp_path, store):
     indices = sorted(name for name in files if name.endswith("optimizer/index.json"))
     assert [json.loads(files[name])["steps"] for name in indices] == [2, 3]
     assert not [name for name in files if "_final/optimizer" in name or remote.PARTIAL in name]
+
+
+def test_workers_that_stay_leave_room_for_scores_repairs_and_overlap(tmp_path):
+    """On two CPUs engines, verifiers and trainers leave no whole one for any other task."""
+    model = make_scripted_model(tmp_path / "base", *ONE_OR_TWO)
+    problems = [
+        {"problem_id": f"p{n}", "prompt": f"Way {n}.", "language": "python"}
+        | {"tests": [{"stdin": "", "stdout": "1"}]}
+        for n in range(6)
+    ]
+    settings = (*SETTINGS, "raft.overlap=true", "raft.attempts=2", "raft.eval_every=2")
+    command = [sys.executable, "-m", "haloforge", "raft", "train", "--objective", "grpo"]
+    command += ["--model", model, "--output", tmp_path / "run", "--cycles", "4"]
+    command += ["--prompts", jsonl(tmp_path / "problems.jsonl", problems[:4])]
+    command += ["--eval-prompts", jsonl(tmp_path / "held_out.jsonl", problems[4:])]
+    command += ["--problems-per-cycle", "2", "--samples-per-prompt", "16"]
+    command += [word for setting in settings for word in ("--set", setting)]
+    done = subprocess.run(command, capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+    assert [f"raft cycle {n}/4: reward" in done.stderr for n in range(1, 5)] == [True] * 4
+    records = json.loads((tmp_path / "run" / STATISTICS).read_text())
+    assert [record["cycle"] for record in records if record["held_out"]] == [2, 4]
+    assert all(each["selection"]["repairs"] and each["training"]["steps"] for each in records)
+    trained = pq.read_table(CycleFolder(tmp_path / "run", 4).samples / TRAINED).to_pylist()
+    tokenizer = tokenizer_in(str(model))
+    for row in trained:  # a repair's prompt has the failed program in it
+        prompt = tokenizer.decode(row["prompt_ids"])
+        assert f"Way {row['problem_id'][1:]}." in prompt
+        assert ("print(2)" in prompt) == (row["parent"] is not None)

@@ -103,6 +103,12 @@ def test_a_cycle_reads_no_more_records_than_the_one_before(run, monkeypatch):
     assert 0 < reads[17] <= reads[5]
 
 
+def test_a_long_cycle_of_grpo_is_warned_of_once(run, capsys):
+    run.reward = lambda name, index: float(index % 2)
+    run.go("train.batch_size=1", cycles=2, objective="grpo")
+    assert said(capsys).count("24 steps of grpo on the samples of one policy are far off") == 1
+
+
 def test_a_cycle_is_one_pass_whatever_sft_does():
     short = ["raft.problems_per_cycle=4", "train.epochs=5"]
     assert raft_training(load_settings(None, {}, short)).epochs == 1

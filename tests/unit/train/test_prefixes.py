@@ -7,10 +7,12 @@ import pytest
 import torch
 from transformers import AutoConfig, AutoModelForCausalLM
 
+from haloforge.model.bases import BUNDLED, resolve_base
 from haloforge.train.examples import encode_rows
 from haloforge.train.loss import token_logprobs, trees_are_exact
 from haloforge.train.plan import StepPlan
 from haloforge.train.prefixes import Forest, Tree, _spans, as_trees
+from haloforge.train.probe import probe_tokens
 from haloforge.train.record import Record
 from haloforge.train.settings import TrainSettings
 
@@ -122,6 +124,12 @@ def test_rows_stay_separate_if_they_share_little_or_exceed_the_window(tiny_model
 def test_the_probe_refuses_models_that_a_mask_does_not_control(kind, given):
     model = model_of(kind, **given)
     assert not trees_are_exact(model) and model.training
+
+
+def test_the_probe_accepts_a_trained_model_in_bf16():
+    base = resolve_base(BUNDLED)
+    model = AutoModelForCausalLM.from_pretrained(base.path, dtype=torch.bfloat16)
+    assert trees_are_exact(model, probe_tokens(base.tokenizer()))
 
 
 @pytest.mark.parametrize("seed", range(20))
