@@ -5,7 +5,7 @@ import warnings
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from functools import cached_property
+from functools import cache, cached_property
 from typing import Any, Generic, TypeVar
 
 import numpy as np
@@ -289,14 +289,18 @@ def rollout(
     restart_timeout_s: float,
     hand_on_s: float = HAND_ON_S,
     budget: Budget | None = None,
+    stay: bool = False,
 ) -> Iterator[pa.Table]:
     """Yields groups of samples as they finish, for the requests with these `numbers`, until the
     `budget` is used up.
 
     A proxy without a model, as the engines outlive the data set. `numbers` name its `part`: the one
     of `asked` that refers to its `Requests`, and the engine to start with. Keeps `window` requests
-    in flight, and hands on what has finished every `hand_on_s` seconds at most.
+    in flight, and hands on what has finished every `hand_on_s` seconds at most. With `stay`, its
+    process waits for the next pass.
     """
+    if stay:
+        _keep_process()
     budget = budget and replace(budget)  # its tokens are those of this call
     place = numbers["part"][0].as_py()
     requests: Requests = ray.get(asked[place])
@@ -320,6 +324,13 @@ def rollout(
     yield from _groups(samples)
 
 
+@cache
+def _keep_process() -> "ray.ObjectRef[Any]":
+    """Ray ends a worker after an idle second if no CPU is free, and a new one takes three seconds
+    to start. It keeps one that owns an object until the job ends."""
+    return ray.put(None)
+
+
 def _groups(samples: Sequence[dict[str, Any]]) -> Iterator[pa.Table]:
     for start in range(0, len(samples), _GROUP_SAMPLES):
         yield group(samples[start : start + _GROUP_SAMPLES], SAMPLE_SCHEMA)
@@ -331,13 +342,14 @@ def rollout_stage(
     asked: "Requests | ray.ObjectRef[Any]",
     sampling: Sampling,
     budget: Budget | None = None,
+    stay: bool = False,
 ) -> ray.data.Dataset:
     """Groups of samples (see `groups.py`) as they finish, one sample for each of `numbers`, or
     fewer where the `budget` is used up, of which each proxy gets an even part.
 
     Each proxy gets its part of the requests `asked`. The stage fails where one dies, as a retry
     would request all of its samples again. Proxies are tasks, as a new actor costs three seconds on
-    two cores.
+    two cores. With `stay`, their processes are kept for later passes.
     """
     whole: Requests = asked if isinstance(asked, Requests) else ray.get(asked)
     proxies = min(len(numbers), len(pool.engines))
@@ -364,6 +376,7 @@ def rollout_stage(
                 "restart_timeout_s": pool.start_timeout_s,
                 "hand_on_s": max(HAND_ON_S, proxies / _GROUPS_PER_S),
                 "budget": budget and replace(budget, tokens=budget.tokens / proxies),
+                "stay": stay,
             },
             compute=ray.data.TaskPoolStrategy(size=proxies),
             batch_size=None,

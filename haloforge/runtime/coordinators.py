@@ -67,7 +67,8 @@ class Pass:
             return
         names = self.requests.problems(self.numbers)
         needed = ray.put(SharedProblems({name: self.problems[name] for name in names}))
-        sampled = rollout_stage(self.numbers, self.pool, self.requests, self.sampling, self.budget)
+        asked = self.numbers, self.pool, self.requests, self.sampling, self.budget
+        sampled = rollout_stage(*asked, stay=self.staying is not None)
         yield from judged_tables(
             self.verify, self.fleet, sampled, needed, self.title, worked, self.own, self.staying
         )

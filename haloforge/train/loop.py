@@ -47,6 +47,9 @@ PATIENCE_S = 4 * 3600
 """How long workers wait for each other: the first may write or read a checkpoint of 100 GB."""
 _READ_ROWS = 64  # packed together on each worker in a pass without gradients
 _COMPARED_ROWS = 16  # of each worker, to hold engines and trainer against each other
+# Steps between two measurements of the probe's rounding errors. They change slowly, and measuring
+# them takes three times as long as the probe itself.
+_ERRORS_EVERY = 10
 
 
 @dataclass(frozen=True)
@@ -205,7 +208,9 @@ class _Worker:
             save_trained(self._engine, Path(folder))
             if tokens := self._job.probe:
                 start, before = self._probe_at_start, self._resident.probe
-                probe = measure_probe(self._engine, tokens, start, self._settings, before)
+                total = self._steps_before + steps
+                keep = total // _ERRORS_EVERY == self._steps_before // _ERRORS_EVERY
+                probe = measure_probe(self._engine, tokens, start, self._settings, before, keep)
                 self._resident.probe = probe
                 if self._rank == 0:
                     Path(folder, PROBE).write_text(probe.model_dump_json() + "\n")

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
+from operator import add, sub
 from typing import TYPE_CHECKING, Any
 
 import torch
@@ -56,12 +57,18 @@ def measure_probe(
     start: list[float],
     settings: TrainSettings,
     before: Probe | None = None,
+    keep_errors: bool = False,
 ) -> Probe:
     """The probe of the trained policy in `engine`. `start` is the result of `score_probe` before
-    the training, and `before` an earlier probe by this engine. Every rank must call it."""
+    the training, and `before` an earlier probe by this engine. With `keep_errors`, the effect of
+    rounding is taken from that one and not measured again. Every rank must call it."""
     trained, base = score_probe(engine, token_ids), start
-    with _perturbed(engine, _NF4_ERROR if settings.load_in_4bit else _BF16_ERROR):
-        perturbed = score_probe(engine, token_ids)
+    if keep_errors and before:
+        errors = map(sub, before.perturbed, before.trained)
+        perturbed = [round(each, 6) for each in map(add, trained, errors)]
+    else:
+        with _perturbed(engine, _NF4_ERROR if settings.load_in_4bit else _BF16_ERROR):
+            perturbed = score_probe(engine, token_ids)
     if settings.use_lora and before:
         base = before.base
     elif settings.use_lora:

@@ -17,13 +17,13 @@ from typing import NamedTuple
 from haloforge.config import load_settings
 from haloforge.files.jsonl import write_jsonl
 from haloforge.model.precision import cpu_has_bf16
-from haloforge.store.layout import FINAL, INFO_FILE, METRICS, CycleFolder
-from haloforge.store.shards import working_seconds
+from haloforge.store.layout import FINAL, INFO_FILE, METRICS, SECONDS, CycleFolder
 from haloforge.tasks.suites.mbpp import TASK
 from tests.perf.measuring import rows
 
 OURS, ENDS = "ours", "step_ends.json"
 SAVE_EVERY = 10
+MBPP_TRAIN_IDS = range(601, 975)
 DEMO = Path(str(files("haloforge"))) / "recipes" / "demo.yaml"
 COMMON = {
     "raft.objective": "grpo",
@@ -77,7 +77,8 @@ class Work(NamedTuple):
         """Trains the start, or writes the problems."""
         self.folder.mkdir(parents=True, exist_ok=True)
         if self.name == "mbpp":
-            write_jsonl(self.folder / "mbpp.jsonl", map(_from_mbpp, rows("mbpp_train.jsonl")))
+            training = (row for row in rows("mbpp.jsonl") if row["task_id"] in MBPP_TRAIN_IDS)
+            write_jsonl(self.folder / "mbpp.jsonl", map(_from_mbpp, training))
         elif not Path(self.start).is_dir():
             command = ["sft", "train", "--config", DEMO, "--output", self.folder / "sft"]
             subprocess.run([sys.executable, "-m", "haloforge", *command], check=True, stdout=2)
@@ -94,13 +95,17 @@ class Work(NamedTuple):
 
     def fixed_seconds(self):
         """What each of our cycles after the first spends on other things than generating,
-        judging and the optimizer step, if it both loads and trains a policy."""
+        judging and the optimizer step, if it both loads and trains a policy. Generating begins
+        with the first token."""
         ends, found = self.step_ends(OURS), []
         cycles = [CycleFolder(self.folder / OURS, step + 1) for step in range(self.steps)]
         for (before, cycle), (began, ended) in zip(pairwise(cycles), pairwise(ends), strict=True):
             if not (before.is_skipped or cycle.is_skipped):
                 step = json.loads((cycle.record / METRICS).read_text())["seconds"]
-                found.append(ended - began - working_seconds(cycle.samples) - step)
+                waited = json.loads((cycle.samples / SECONDS).read_text())["saved_to_first_token"]
+                trained = (before.record / INFO_FILE).stat().st_mtime
+                judged = max(path.stat().st_mtime for path in cycle.samples.glob("commits/*"))
+                found.append(ended - began - (judged - trained - waited) - step)
         return found
 
     def adapter(self, side, step):

@@ -119,6 +119,10 @@ def probed(policy, settings):
         step(engine, policy[0], 1e-2)
     probe = measure_probe(engine, tokens, start, settings)
     checks = [probe.check(each, "bfloat16").status for each in (probe.trained, probe.base)]
+    step(engine, policy[0], 1e-2)
+    later = measure_probe(engine, tokens, probe.trained, settings, probe, keep_errors=True)
+    rounding = [each.check(each.trained, "bfloat16").rounding for each in (probe, later)]
+    assert later.trained != probe.trained and rounding[0] == pytest.approx(rounding[1], abs=1e-5)
     return checks, torch.backends.cuda.cudnn_sdp_enabled()
 
 
