@@ -72,7 +72,7 @@ def sample(tmp_path, monkeypatch):
         wait=lambda references, num_returns, timeout: (references[:1], []),
     )
 
-    def sampled(numbers, pool, asked, chosen, budget):
+    def sampled(numbers, pool, asked, chosen, budget, stay):
         table = pa.table({"number": numbers, "part": [0] * len(numbers)})
         options = [asked], chosen, None, run.window, 60
         for block in stage.rollout(table, pool.engines, *options, budget=budget):

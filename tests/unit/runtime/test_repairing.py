@@ -53,7 +53,7 @@ class Machine:
             monkeypatch.setattr(sampling, name, value)
         for name, value in {
             "ray": stand_ins["ray"],
-            "rollout_stage": lambda numbers, pool, requests, *others: (numbers, requests),
+            "rollout_stage": lambda numbers, pool, requests, *others, stay: (numbers, requests),
             "judged_tables": self.judged,
         }.items():
             monkeypatch.setattr(coordinators, name, value)
