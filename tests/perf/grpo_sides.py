@@ -2,7 +2,8 @@
 same order, the same verifier, and one optimizer step on 4 problems with 8 completions each.
 
 Each side runs in a process of its own, and leaves the Unix time at which each step ended in its
-folder. A side whose times are there is not run again.
+folder. A side whose times are there is not run again. A side can also be the name of another
+objective, which haloforge then runs with the same settings.
 """
 
 import json
@@ -56,8 +57,8 @@ class Work(NamedTuple):
     folder: Path
     steps: int
 
-    def settings(self):
-        own = {"raft.cycles": self.steps}
+    def settings(self, side=OURS):
+        own = {"raft.cycles": self.steps} | ({} if side == OURS else {"raft.objective": side})
         if self.name == "mbpp":
             own |= {
                 "model": "HuggingFaceTB/SmolLM2-360M-Instruct",
@@ -109,7 +110,7 @@ class Work(NamedTuple):
         return found
 
     def adapter(self, side, step):
-        if side == OURS:
+        if side not in TRL:
             return CycleFolder(self.folder / side, step).last_trained().adapter
         return self.folder / side / f"checkpoint-{step}"
 
@@ -124,13 +125,13 @@ def _from_mbpp(row):
     }
 
 
-def ours(work):
+def ours(work, side):
     from haloforge.raft.cycle import raft
     from haloforge.runtime.session import Session
 
-    with Session(work.settings()) as session:
-        raft(session, session.policy(work.start), work.folder / OURS, fresh=True)
-    cycles = (CycleFolder(work.folder / OURS, step + 1) for step in range(work.steps))
+    with Session(work.settings(side)) as session:
+        raft(session, session.policy(work.start), work.folder / side, fresh=True)
+    cycles = (CycleFolder(work.folder / side, step + 1) for step in range(work.steps))
     return [(cycle.record / INFO_FILE).stat().st_mtime for cycle in cycles]
 
 
@@ -201,5 +202,5 @@ def trl(work, side):
 if __name__ == "__main__":
     side, work = sys.argv[1], Work(sys.argv[2], Path(sys.argv[3]), int(sys.argv[4]))
     began = time.time()
-    ends = ours(work) if side == OURS else trl(work, side)
+    ends = trl(work, side) if side in TRL else ours(work, side)
     (work.folder / side / ENDS).write_text(json.dumps([end - began for end in ends]))
