@@ -24,7 +24,7 @@ endif
 # anew.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: venv sandbox model demo demo-full demo-seeds study test test-all test-gpu test-gpu-pins lint perf chaos soak clean requirements
+.PHONY: venv sandbox model libraries demo demo-full demo-seeds study test test-all test-gpu test-gpu-pins lint perf chaos soak clean requirements
 
 venv: $(STAMP)
 
@@ -58,6 +58,10 @@ sandbox: $(STAMP)
 model: $(STAMP)
 	@$(BIN)/python -m tests.tools.default_model
 
+# So are the libraries that judged programs use in `make test-all`.
+libraries: $(STAMP)
+	@$(BIN)/python -m tests.tools.libraries
+
 demo: sandbox
 	$(BIN)/halo-forge demo
 
@@ -82,7 +86,7 @@ test: $(TOOLS) sandbox model
 	$(PYTEST) tests/e2e tests/unit tests/released
 
 # All the rest.
-test-all: $(TOOLS) sandbox model
+test-all: $(TOOLS) sandbox model libraries
 	$(PYTEST) tests/integration
 
 # Trains, samples and swaps on this machine's GPUs, and tells what held: some minutes. It installs

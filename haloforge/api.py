@@ -63,7 +63,9 @@ def score(
     if len(answers) != len(problems):
         raise InputError(f"{len(answers)} answers to {len(problems)} problems: give one to each")
     chosen = _verify_settings(settings)
-    checked = [_within(problem_of(problem), chosen) for problem in problems]
+    from haloforge.verify.pinning import pinned
+
+    checked = pinned(_within(problem_of(problem), chosen) for problem in problems)
     rows = [
         {
             "sample_id": str(index),
@@ -83,6 +85,8 @@ def score(
         require_toolchains(chosen, checked)
     with _making:  # threads that begin at once would make one each
         verifier = _verifier(chosen)
+    for problem in checked:
+        verifier.check(problem)
     with ThreadPoolExecutor(usable_cores()) as pool:
         return [Verdict(**verdict) for verdict in pool.map(verifier.verify, rows)]
 

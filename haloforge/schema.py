@@ -14,9 +14,12 @@ from haloforge.languages import PROGRAM_LANGUAGES
 
 Message = dict[str, str]
 Comparison = Literal["exact", "whitespace", "float"]
+JudgeName = Literal["compile", "stdio", "function", "pytest", "program", "project", "sql"]
 CODE_JUDGES = ("function", "pytest")
 """Judges whose tests are Python code, and so are the answers."""
 TEST_CODE_JUDGES = (*CODE_JUDGES, "program")
+PROJECT_FIELDS = ("project", "files", "solution_files", "placeholder", "test_command")
+"""The fields of a problem that only judge `project` reads."""
 UNPARSED = (SyntaxError, ValueError, RecursionError, MemoryError)
 """What `ast.parse` raises for invalid Python; the last two for code that is nested too deeply."""
 
@@ -79,7 +82,13 @@ class Problem(Row):
     asserts, `test_*` functions or `check(candidate)`, which is given `entry_point`, a function or a
     method of a new object (`Solution().twoSum`). `pytest`: a file that imports the answer as
     `solution`, `main` or `entry_point`. `program`: code appended to the answer
-    (`verify/judges/program.py`).
+    (`verify/judges/program.py`). `sql`: the reference query, by default that in `reference`.
+
+    Judge `project` runs `test_command` in a copy of the folder `project` with `files` added to it.
+    The completion becomes the `solution_files`, or replaces the text `placeholder` in the only one.
+    A Python problem may have `test_code` instead. Judge `sql` runs the completion on `database`, a
+    SQLite file or a script. `environment` names prepared libraries, in place of those in
+    `verify.environment`. `metadata` is any JSON; only custom verifiers read it.
     """
 
     problem_id: str
@@ -93,7 +102,7 @@ class Problem(Row):
     system: str | None = None
     language: str | None = None
     starter_code: dict[str, str] = {}
-    judge: Literal["compile", "stdio", "function", "pytest", "program"] = "compile"
+    judge: JudgeName = "compile"
     tests: list[Test] = []
     num_public_tests: int = Field(0, ge=0)
     comparison: Comparison = "whitespace"
@@ -110,12 +119,63 @@ class Problem(Row):
     tags: list[str] = []
     date: str | None = None
     ignore_case: bool = False
+    metadata: Any = {}
+    environment: str | None = None
+    project: str | None = None
+    files: dict[str, str] = {}
+    solution_files: list[str] = []
+    placeholder: str | None = Field(None, min_length=1)
+    test_command: list[str] = []
+    database: str | None = None
 
     @model_validator(mode="before")
     @classmethod
-    def _python(cls, row: Any) -> Any:
-        code = isinstance(row, dict) and row.get("judge") in CODE_JUDGES
-        return {**row, "language": row.get("language") or "python"} if code else row
+    def _implied(cls, row: Any) -> Any:
+        """Adds the language that a judge implies, and the reference query as the tests of `sql`."""
+        if not isinstance(row, dict):
+            return row
+        judge = row.get("judge")
+        if judge in CODE_JUDGES or (judge == "project" and row.get("test_code")):
+            return {**row, "language": row.get("language") or "python"}
+        if judge == "sql":
+            reference = row.get("reference")
+            query = reference.get("sql") if isinstance(reference, dict) else None
+            row = {**row, "language": row.get("language") or "sql"}
+            return {**row, "test_code": row.get("test_code") or query}
+        return row
+
+    @model_validator(mode="after")
+    def _check_project(self) -> "Problem":
+        if self.judge != "project":
+            if name := next((name for name in PROJECT_FIELDS if getattr(self, name)), None):
+                raise ValueError(f"'{name}' is for judge project, not {self.judge}")
+            return self
+        for name in ("files", "solution_files"):
+            if wrong := [path for path in getattr(self, name) if not is_inside(path)]:
+                raise ValueError(f"'{name}': expected a path such as 'src/a.py', not '{wrong[0]}'")
+        if self.test_code:
+            if self.language != "python" or self.test_command or self.solution_files:
+                raise ValueError(
+                    "with judge 'project', 'test_code' is for Python, and takes the place of "
+                    "'test_command' and 'solution_files'"
+                )
+            _functions("test_code", self.test_code)
+        elif not (self.test_command and self.solution_files and (self.project or self.files)):
+            raise ValueError(
+                "judge 'project' needs 'project' or 'files', 'solution_files' and 'test_command'"
+            )
+        if self.placeholder and len(self.solution_files) != 1:
+            raise ValueError("'placeholder' needs exactly one of 'solution_files'")
+        return self
+
+    @model_validator(mode="after")
+    def _check_sql(self) -> "Problem":
+        if self.judge != "sql":
+            if self.database:
+                raise ValueError(f"'database' is for judge sql, not {self.judge}")
+        elif not (self.database and self.test_code and self.language == "sql"):
+            raise ValueError("judge 'sql' needs a 'database', and a query in 'reference'")
+        return self
 
     @model_validator(mode="after")
     def _check(self) -> "Problem":
@@ -139,8 +199,8 @@ class Problem(Row):
             ("comparison", self.comparison != "whitespace", ("stdio",)),
             ("checker", self.checker, ("stdio",)),
             ("ignore_case", self.ignore_case, ("stdio",)),
-            ("test_code", self.test_code, TEST_CODE_JUDGES),
-            ("entry_point", self.entry_point, CODE_JUDGES),
+            ("test_code", self.test_code, (*TEST_CODE_JUDGES, "project", "sql")),
+            ("entry_point", self.entry_point, (*CODE_JUDGES, "project")),
         ):
             if value and self.judge not in judges:
                 raise ValueError(f"'{name}' is for judge {' or '.join(judges)}, not {self.judge}")
@@ -153,7 +213,7 @@ class Problem(Row):
         if self.test_code and self.judge in CODE_JUDGES:
             _functions("test_code", self.test_code)
         if (entry := self.entry_point) is not None:
-            parts = entry.split("().") if self.judge == "function" else [entry]
+            parts = entry.split("().") if self.judge != "pytest" else [entry]
             if len(parts) > 2 or not all(map(str.isidentifier, parts)):
                 raise ValueError(f"'entry_point' must be a name or 'Class().method', not '{entry}'")
         return self
@@ -171,6 +231,11 @@ def asked_turns(
     if system and turns[0]["role"] != "system":
         return [{"role": "system", "content": system}, *turns]
     return turns
+
+
+def is_inside(path: str) -> bool:
+    """Whether `path` is a relative path in its simplest form, which cannot leave its folder."""
+    return "\0" not in path and not {"", ".", ".."}.intersection(path.split("/"))
 
 
 def _functions(name: str, source: str) -> list[str]:
@@ -252,7 +317,8 @@ class Verdict(Row):
 
     `program_hash` is the same for programs that answer one problem and differ only in comments and
     white space. A `trivial` program can solve nothing (`verify/trivial.py`). Both are None in the
-    verdicts that the two releases stored.
+    verdicts that the two releases stored, and so is `custom_reward`, which says that a custom
+    verifier gave the reward.
     """
 
     sample_id: str
@@ -272,6 +338,7 @@ class Verdict(Row):
     raw_outcome: Outcome | None = None
     program_hash: str | None = None
     trivial: bool | None = None
+    custom_reward: bool | None = None
 
 
 _ARROW: dict[Any, pa.DataType] = {

@@ -21,6 +21,7 @@ from haloforge.model.probe import stored_check
 from haloforge.model.trained_on import trained_on
 from haloforge.observe.environment import environment
 from haloforge.runtime.default_model import FORMER_GPU_DEFAULT
+from haloforge.runtime.readiness import check_judges
 from haloforge.runtime.repairing import repair_and_judge
 from haloforge.runtime.sampling import Draw, draw_and_judge
 from haloforge.runtime.session import Session
@@ -93,6 +94,7 @@ def benchmark(
             f"{settings.benchmark.protocol}"
         )
     _warn_of_training(session, policy, problems, title)
+    check_judges(session, problems)
     run = open_run(output, identity, fresh, noted)
     save_settings(settings, output)
     write_problems(output, problems)

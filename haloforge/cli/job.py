@@ -40,13 +40,14 @@ READS = {
 OUTPUT_OPTIONS = ("output", "fix", "report")
 # Options with which a command only prints.
 _PRINTING = ("dry_run", "listing", "references", "show_batch")
+_OF_PROBLEMS = ("source", "problems", "references")  # options that name files with problems
 _BUNDLED = ("starter", "formulas", "suite")
 
 
 def job_of(stage: str, arguments: tuple[str, ...]) -> "tuple[Job, Settings]":
     """The job and its settings. Raises what the stage's own command would for wrong arguments, and
     InputError for an output that would be lost and for an address with a secret in it."""
-    from haloforge.stages.submit import Job, check_secrets, named_files
+    from haloforge.stages.submit import Job, attached_to, check_secrets, named_files
 
     if stage not in STAGES:
         raise InputError(f"unknown stage '{stage}'; known: {', '.join(STAGES)}")
@@ -63,7 +64,10 @@ def job_of(stage: str, arguments: tuple[str, ...]) -> "tuple[Job, Settings]":
         _check_served(settings)
     # `starter`, `starter/test` and `suite/NAME` are bundled, even if there is such a folder.
     inputs = _inputs(stage, context, settings)
-    files = named_files(text for text in inputs if text.partition("/")[0] not in _BUNDLED)
+    own = [text for text in inputs if text.partition("/")[0] not in _BUNDLED]
+    problems = {settings.raft.prompts, settings.raft.eval_prompts, settings.benchmark.prompts}
+    problems |= {settings.sft.data, *map(str, filter(None, map(given.get, _OF_PROBLEMS)))}
+    files = named_files([*own, *(path for text in problems & {*own} for path in attached_to(text))])
     server = settings.ray.address or ""
     if given.get("config") in files and redacted(server) != server:
         raise InputError(
@@ -86,6 +90,7 @@ def _inputs(stage: str, context: click.Context, settings: "Settings") -> Iterato
     dataset = given.get("dataset")  # if the user's own entry, it names the files of its rows
     if dataset and not given["copy"] and Path(dataset).is_file() and (entry := find_entry(dataset)):
         yield from _texts(entry.origin.path)
+    yield from settings.verify.language_paths
     for name in (*READS.get(stage, ()), *EVERY_STAGE_READS):
         # Of these only `file.py:Class` and `cmd:...` are files, even if one is called `gcc`.
         is_code = name in ("verify.verifier", "raft.objective")

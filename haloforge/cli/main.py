@@ -32,6 +32,7 @@ _COMMANDS = {
     "data": ("data:data_group", "Prepare, check, split and generate data sets."),
     "demo": ("pipeline:demo_command", "The whole path in ten minutes, with a small model."),
     "doctor": ("doctor:doctor_command", "What this machine lacks, and how to get it."),
+    "env": ("env:env_group", "Prepare the libraries that judged programs may use."),
     "model": ("model:model_group", "Merge an adapter into its base."),
     "pipeline": ("pipeline:pipeline_command", "Benchmark, SFT, RAFT and benchmark as one job."),
     "plan": ("plan:plan_command", "Does a run fit: memory, disk, hours."),

@@ -14,6 +14,7 @@ from haloforge.errors import InputError
 from haloforge.files.streams import list_files, with_progress
 from haloforge.model.bases import Base
 from haloforge.schema import Message
+from haloforge.tasks.attached import implied_judge
 from haloforge.tasks.chat import render, tokenizer_in
 from haloforge.tasks.conversations import parse_row, turns_of
 from haloforge.tasks.keys import digest64, encodable
@@ -115,13 +116,13 @@ def row_facts(
     """What FACTS has of a row but for its key, place, text and bytes; None for what it lacks."""
     turns = turns_of(row, place)
     tests = num_tests(row)
-    judge = row.get("judge")
+    judge = implied_judge(row)
     known = tests or not (is_answered(turns) or any(map(may_hold_tests, row)))
     if judge is None and known:
         judge = "stdio" if row.get("tests") else "function" if tests else "compile"
     content = "\n".join(turn["content"] for turn in turns)
     names = {
-        "language": row.get("language") or fenced_language(content),
+        "language": row.get("language") or ("sql" if judge == "sql" else fenced_language(content)),
         "difficulty": row.get("difficulty"),
         "licence": row.get("license"),
         "judge": judge,

@@ -4,6 +4,7 @@ import re
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -13,7 +14,7 @@ from numpy.typing import NDArray
 
 from haloforge.console.progress import Report
 from haloforge.data.sidecar import lineage, write_sidecar
-from haloforge.data.written import Rewriting, made_of_rows, rewriting, write_rows
+from haloforge.data.written import Rewriting, made_of_rows, moved_rows, rewriting, write_rows
 from haloforge.errors import InputError
 from haloforge.files.streams import tables_of, with_progress
 from haloforge.tasks.conversations import parse_row, text, turns_of
@@ -84,7 +85,8 @@ def split(
     made_of: Rewriting | None = None,
 ) -> list[Part]:
     """Writes the rows of `source`, unchanged and in their order, to a file with a sidecar for each
-    part in the folder `output`. `made_of` is the result of an earlier `into_parts`.
+    part in the folder `output`; only relative paths of projects and databases are adjusted.
+    `made_of` is the result of an earlier `into_parts`.
 
     The part of a row depends on `seed` and the rows, not on their order; see `allot`. Raises
     InputError for a row without a prompt, and for a part that would be empty.
@@ -115,7 +117,8 @@ def split(
         problems = len(np.unique(keys["problem"][chosen]))
         parts.append(Part(name, path, int(chosen.sum()), problems, difficulties))
     with made_of.outputs.making() as made:
-        blocks = with_progress(tables_of(files), files, "writing parts", report)
+        moved = tables_of(files, partial(moved_rows, folder=output.absolute()))
+        blocks = with_progress(moved, files, "writing parts", report)
         write_rows(blocks, target, made, source)
         for part, path in zip(parts, made, strict=True):
             write_sidecar(

@@ -7,6 +7,7 @@ from typing import Any
 
 import numpy as np
 import pyarrow as pa
+import pyarrow.compute as pc
 from numpy.typing import NDArray
 
 from haloforge.data.sidecar import described
@@ -14,6 +15,7 @@ from haloforge.errors import InputError
 from haloforge.files.jsonl import whole
 from haloforge.files.streams import list_files, tables_of
 from haloforge.store.outputs import Outputs
+from haloforge.tasks.attached import folder_of, moved_line
 
 LEFT_OUT = -1
 
@@ -52,6 +54,15 @@ def made_of_rows(
         return pa.Table.from_pylist([row for row in made if row is not None], schema)
 
     return tables_of(files, table)
+
+
+def moved_rows(rows: pa.Table, folder: Path) -> pa.Table:
+    """`rows` as a file in `folder` must have them to name the same projects and databases."""
+    if not pc.any(pc.match_substring_regex(rows["row"], '"(project|database)"')).as_py():
+        return rows
+    pairs = zip(rows["place"].to_pylist(), rows["row"].to_pylist(), strict=True)
+    lines = [moved_line(line, folder_of(place), folder) for place, line in pairs]
+    return rows.set_column(rows.column_names.index("row"), "row", pa.array(lines, rows["row"].type))
 
 
 def gather(blocks: Iterable[pa.Table], names: Sequence[str]) -> dict[str, NDArray[Any]]:

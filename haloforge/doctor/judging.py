@@ -16,7 +16,16 @@ from haloforge.verify.limits import run_limits
 from haloforge.verify.places import Places
 from haloforge.verify.sandbox import INSTALL, LANDLOCK, Sandbox
 from haloforge.verify.settings import VerifySettings
-from haloforge.verify.toolchains import AUTO, HERE, Toolchain, toolchains, version
+from haloforge.verify.toolchains import (
+    AUTO,
+    HERE,
+    Toolchain,
+    configured,
+    language_of,
+    select,
+    toolchains,
+    version,
+)
 
 DEFAULT = ("gcc", "python")
 """The toolchains of the bundled problems, which `auto` needs."""
@@ -28,7 +37,10 @@ def needed_toolchains(settings: VerifySettings) -> list[Toolchain]:
     if settings.own() is not None:
         return []
     names = DEFAULT if settings.verifier == AUTO else (settings.verifier,)
-    return [row for row in toolchains() if row.name in names]
+    given = {language_of(file.fence or file.extends or "") for file in settings.languages}
+    rows = [row for row in toolchains() if row.name in names]
+    rows += filter(None, (select(AUTO, each, None) for each in sorted(filter(None, given))))
+    return [configured(row, settings.languages) for row in dict.fromkeys(rows)]
 
 
 def check_toolchain(name: str, needed: bool, places: Places = HERE) -> Finding:
@@ -97,6 +109,8 @@ def _problem_with(row: Toolchain, sandbox: Sandbox) -> str | None:
     try:
         version(row, sandbox.places)
     except ResourceError:
+        return None
+    if not LANGUAGES[row.language].prints_42:
         return None
     settings = VerifySettings(cache=False)
     try:

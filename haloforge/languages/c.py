@@ -22,12 +22,14 @@ def compilers(
             package=gcc,
             version=(gcc, "-dumpfullversion"),
             compile=built(f"{gcc} {standard} {GCC_FLAGS}{headers}{linker} -o program {source} -lm"),
+            flags_after=f"program {source}",
         ),
         Compiler(
             name="clang",
             package="clang",
             version=(clang, "--version"),
             compile=built(f"{clang} {standard} {_CLANG_FLAGS}{linker} -o program {source} -lm"),
+            flags_after=f"program {source}",
         ),
         Compiler(
             name="mingw",
@@ -35,6 +37,7 @@ def compilers(
             version=(mingw, "-dumpfullversion"),
             compile=built(f"{mingw} {standard} {GCC_FLAGS} -o program {source}", "program.exe"),
             run=(),
+            flags_after=f"program {source}",
         ),
     )
 
@@ -47,7 +50,7 @@ C = Language(
     # Without mold, whose programs have no executable stack, which nested functions need.
     compilers=compilers("gcc", "clang", "-std=gnu17", "main.c"),
     prints_42='#include <stdio.h>\nint main(void) { printf("%d\\n", 42); }\n',
-    program=(re.compile(r"^(?!\s*(?:pub\s+)?(?:fn|func|public)\b)[^/\n]*\bmain\s*\(", re.M),),
+    program=(re.compile(r"^(?!\s*(?:pub\s+)?(?:async|fn|func|public)\b)[^/\n]*\bmain\s*\(", re.M),),
     part=re.compile(
         r"^\s*#\s*include\b|^\s*using\s+namespace\b|^\s*template\s*<|"
         # A function's signature, on two lines at most. No line is scanned twice, or a long text

@@ -71,6 +71,7 @@ GO = Language(
                 "sed -i 's/^package main/package answer/' main.go && go build",
             ),
             reserve_mb=16,
+            flags_after="go build",
         ),
     ),
     prints_42='package main\n\nimport "fmt"\n\nfunc main() { fmt.Println(42) }\n',

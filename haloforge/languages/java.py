@@ -5,13 +5,13 @@ import re
 from haloforge.languages.language import LITERALS, TRIPLE, Compiler, Language, built, hides, lexer
 
 # One thread for garbage collection and one for compiling, and fixed memory, on any machine.
-_JVM = (
+JVM = (
     "-XX:+UseSerialGC",
     "-XX:TieredStopAtLevel=1",
     "-XX:ReservedCodeCacheSize=64m",
     "-XX:CompressedClassSpaceSize=64m",
 )
-_TOOL = " ".join(f"-J{option}" for option in _JVM)
+_TOOL = " ".join(f"-J{option}" for option in JVM)
 _TYPE = r"^[ \t]*public[ \t]+([a-z]+[ \t]+)*(class|enum|record|interface)[ \t]+([A-Za-z_]\w*).*"
 # javac expects a file named after its public class, which begins a line where others are within
 # one, and a jar names the class that has `main`.
@@ -21,7 +21,8 @@ file=$( (grep '^public' Main.java; cat Main.java) | sed -nE 's/{_TYPE}/\\3/p' | 
 javac {_TOOL} -J-Xmx512m -Xlint:all -d classes "$file.java" || exit 1
 entry=$(cd classes && grep -rla '(\\[Ljava/lang/String;)V' . | xargs grep -la main | head -n 1)
 entry=$(echo "${{entry:-./Main.class}}" | sed 's/^..//; s/.class$//; s|/|.|g')
-jar {_TOOL} --create --file program --main-class "$entry" -C classes .
+echo "${{CLASSPATH:+Class-Path: $CLASSPATH}}" > manifest
+jar {_TOOL} --create --file program --manifest manifest --main-class "$entry" -C classes .
 """
 _CLASS = re.compile(
     r"(?:@\w+(?:\([^()]{0,200}\))?\s+){0,5}(?P<public>\bpublic\s+)?"
@@ -150,12 +151,13 @@ JAVA = Language(
             version=("java", "--version"),
             compile=built(_BUILD),
             run=(
-                *("java", *_JVM, "-DONLINE_JUDGE=true"),
+                *("java", *JVM, "-DONLINE_JUDGE=true"),
                 *("-XmxMEMORY_MBm", "-Xss64m", "-jar", "program"),
             ),
             assertions=("-ea",),
             reserve_mb=192,
             executable="java",
+            flags_after="-Xlint:all",
         ),
     ),
     prints_42="class Main { public static void main(String[] a) { System.out.println(42); } }\n",

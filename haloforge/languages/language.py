@@ -77,6 +77,18 @@ class Compiler:
     their files by it."""
     harness: tuple[str, str] = ("", "")
     """An option of `compile` and one of `run`, for tests that need the language's test harness."""
+    flags_after: str = ""
+    """The part of the `compile` script after which more options go; empty if it takes none."""
+    tools: tuple[str, ...] = ()
+    """The programs that it needs besides the one that prints the version."""
+    check: tuple[str, ...] = ()
+    """A further check of the source, such as a linter, which must succeed too."""
+    files: tuple[tuple[str, str], ...] = ()
+    """The name and text of each file that `compile` and `check` find beside the source."""
+    processes: int = 0
+    """If not 0, programs may start others, with at most this many processes and threads."""
+    from_file: bool = False
+    """A language file describes it: `compile` may be empty, and prints its folder as tar."""
 
 
 @dataclass(frozen=True, kw_only=True, eq=False)
@@ -144,6 +156,10 @@ class Language:
     """Matches in tests that are run by the compiler's own test harness."""
     one_file: Callable[[str], str] | None = None
     """Makes a source valid that was joined from several files."""
+    recognised: bool = True
+    """Its patterns tell its code from prose and from other languages."""
+    by_tag: bool = True
+    """A block with its tag can answer a problem that names no language."""
 
     def masked(self, code: str) -> str:
         """`code` with strings and comments blanked out; all positions stay the same."""

@@ -9,7 +9,7 @@ _RAW = r'\b[bc]?r(?P<mark>#*)".*?"(?P=mark)'
 _CHARACTER = r"'(?:\\[^'\n]*.|[^'\\\n])'"  # without a closing quote it is a lifetime
 _NESTED_COMMENTS = r"//[^\n]*|/\*(?:/\*.*?\*/|(?!\*/).)*(?:\*/|$)"
 _TEST = re.compile(r"#\s*\[\s*(?:\w+::)?test\b")
-_OWN_TESTS = re.compile(r"#\[(?:cfg\(test\)|test)\][^{};]{0,400}\{")
+OWN_TESTS = re.compile(r"#\[(?:cfg\(test\)|test)\][^{};]{0,400}\{")
 _EXIT = """
 #[allow(dead_code)]
 fn haloforge_end() {
@@ -47,13 +47,13 @@ def _with_tests(code: str, tests: str, number: str) -> str:
     if renamed == tests:
         renamed += "\nfn haloforge_main() {}"
     main = f"#[test]{_MAIN % _LAST_TEST}" if found else _MAIN % "main"
-    code = RUST.without(code, _OWN_TESTS) if found else code
+    code = RUST.without(code, OWN_TESTS) if found else code
     return f"{code}\n{renamed}\n{_EXIT % number}{main}"
 
 
 OPTIMISED = "--edition 2021 -O -C codegen-units=1 "
 """Without these the edition is 2015, and an integer overflow panics."""
-_LINKER = "-C link-arg=-fuse-ld=bfd"
+LINKER = "-C link-arg=-fuse-ld=bfd"
 """The linker that rustup ships finds its files by /proc/self/exe, which in a sandbox is rustc."""
 RUST: Language = Language(
     name="Rust",
@@ -65,15 +65,18 @@ RUST: Language = Language(
             name="rust",
             package="rustc",
             version=("rustc", "--version"),
-            compile=built(f"rustc {OPTIMISED}-C strip=symbols {_LINKER} -o program main.rs"),
+            compile=built(f"rustc {OPTIMISED}-C strip=symbols {LINKER} -o program main.rs"),
             without_main=(" -o program", " --crate-type lib -A dead_code -o program"),
             executable="rustc",
+            flags_after=LINKER,
             harness=("--test -C debug-assertions", "--test-threads=1"),
         ),
     ),
     prints_42='fn main() { println!("{}", 42); }\n',
-    program=(re.compile(r"^\s*(?:pub\s+)?fn\s+main\s*\(", re.M),),
-    part=re.compile(r"^\s*(?:pub\s+)?fn\s+\w+|^\s*use\s+\w+::|^\s*impl\b|\bprintln!", re.M),
+    program=(re.compile(r"^\s*(?:pub\s+)?(?:async\s+)?fn\s+main\s*\(", re.M),),
+    part=re.compile(
+        r"^\s*(?:pub\s+)?(?:async\s+)?fn\s+\w+|^\s*use\s+\w+::|^\s*impl\b|\bprintln!", re.M
+    ),
     prints=re.compile(r"\b(?:e?print(?:ln)?|writeln?|write_all|panic)\b"),
     reads=re.compile(r"\b(?:stdin|read\w*|File|args)\b"),
     silences=re.compile(
@@ -86,7 +89,11 @@ RUST: Language = Language(
         r"(?:fn|struct|enum|trait|type|const|static|mod|union|macro_rules!)\s+(?:mut\s+)?(\w+)",
         re.M,
     ),
-    main=re.compile(r"(?:^|(?<=[;}]))[ \t]*(?:pub\s+)?fn\s+main\s*\([^{;]*\{", re.M),
+    main=re.compile(
+        r"(?:^|(?<=[;}]))[ \t]*(?:#\[\w+::main[^\]\n]{0,200}\]\s*)?(?:pub\s+)?(?:async\s+)?"
+        r"fn\s+main\s*\([^{;]*\{",
+        re.M,
+    ),
     with_tests=_with_tests,
     for_harness=_TEST,
     test_form="ends with `fn main()` and `assert!`s in it",

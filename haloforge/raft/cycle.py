@@ -34,6 +34,7 @@ from haloforge.raft.statistics import (
 )
 from haloforge.raft.training_set import TrainingSet
 from haloforge.rollout.pool import call
+from haloforge.runtime.readiness import check_judges
 from haloforge.runtime.sampling import left_of
 from haloforge.runtime.session import Session
 from haloforge.runtime.staying import make_room_for_trainers, staying_workers
@@ -346,6 +347,7 @@ def _open(session: Session, policy: Policy, output: Path, fresh: bool) -> _Run:
     check_trainable(policy, training)
     if chosen.problems_per_cycle:
         warmup_steps(chosen.cycles, training)  # raises before anything is sampled
+    check_judges(session, problems)
     system = policy.system_prompt(settings.system)
     # All that determines the samples of every cycle; the number of cycles may grow.
     identity: Identity = {

@@ -19,12 +19,12 @@ from haloforge.verify.settings import VerifySettings
 
 OUTCOMES = [outcome.value for outcome in Outcome]
 _READ = ["sample_id", "problem_id", "index", "finish_reason", "num_tokens", "logprob_sum"]
-_READ += ["outcome", "reward", "sandbox_tier", "program_hash", "trivial"]
+_READ += ["outcome", "reward", "sandbox_tier", "program_hash", "trivial", "custom_reward"]
 # The shards hold 32-bit rewards, where 0.7 is 0.69999999.
 _REWARD_ROUNDING = 1e-6
 _COLUMNS = {"problem": "i", "index": "i", "reward": "f", "outcome": "b"}  # types as in `array`
 _COLUMNS |= {"solved": "b", "draw": "Q", "form": "Q", "shard": "i", "row": "i", "attempt": "b"}
-_COLUMNS |= {"cut_off": "b"}
+_COLUMNS |= {"cut_off": "b", "custom": "b"}
 
 
 class Candidates:
@@ -32,8 +32,9 @@ class Candidates:
 
     `problem` and `outcome` are indices, the latter into OUTCOMES; `draw` breaks ties, `form` is a
     digest of the answer; `shard` and `row` say where its text is; `attempt` is 1 for a first answer
-    and more for repairs. Answers that were `cut_off` only count against the others. `dropped` has
-    the samples that a rule keeps out although their reward would do.
+    and more for repairs. Answers that were `cut_off` only count against the others. A `custom`
+    reward is a custom verifier's own. `dropped` has the samples that a rule keeps out although
+    their reward would do.
     """
 
     def __init__(self) -> None:
@@ -82,6 +83,7 @@ class Scan:
             threshold or (1.0 if verify.runs(problem) else 0.5) for problem in problems
         ]
         self._outcomes = set(RIGHT if threshold is None else Outcome)
+        self._has_threshold = threshold is not None
         self._seed, self._best_only = seed, best_only
         self._meter = HealthMeter()
         self._rewards: Counter[float] = Counter()
@@ -125,6 +127,9 @@ class Scan:
         self.judged[place] += 1
         self.solved[place] += solved
         good = reward > 0 and reward >= self._thresholds[place] - _REWARD_ROUNDING
+        custom = bool(verdict.get("custom_reward"))
+        if custom and not self._has_threshold:  # its scale is unknown, so it only ranks
+            good = True
         good = good and outcome in self._outcomes
         self.above_threshold += good and not answer.trivial
         if self._best_only and not good:
@@ -153,6 +158,7 @@ class Scan:
             row=row,
             attempt=self._attempt,
             cut_off=cut_off,
+            custom=custom,
         )
 
     def read(self, shards: Sequence[Path], first: int = 0) -> None:

@@ -192,7 +192,7 @@ def _weights(candidates: Columns, objective: Objective, has_tests: Array) -> Arr
     attempt.
 
     A problem with tests has rewards of 1 and 0: graduated ones would favour the least bad of its
-    wrong answers wherever none is right.
+    wrong answers wherever none is right. A custom verifier's own rewards are used as they are.
     """
     problem, attempt = candidates["problem"], candidates["attempt"]
     if objective.best_only:
@@ -204,9 +204,20 @@ def _weights(candidates: Columns, objective: Objective, has_tests: Array) -> Arr
     order = np.lexsort((candidates["index"], attempt, problem))
     others = np.diff(problem[order]) | np.diff(attempt[order])
     for group in np.split(order, np.flatnonzero(others) + 1):
+        if (custom := candidates["custom"][group] == 1).any():
+            rewards[group] = _custom(candidates["reward"][group], custom, objective)
         if len(np.unique(rewards[group])) > 1:
             weights[group] = objective.advantages(rewards[group])
     return weights
+
+
+def _custom(rewards: Array, custom: Array, objective: Objective) -> Array:
+    """The rewards of a group in which some are `custom`. An answer without code must not be better
+    than those with negative rewards. Objectives for rewards of 0 and 1 get them in that range."""
+    rewards = np.where(custom | (rewards > 0), rewards, min(0.0, rewards.min())).astype(np.float64)
+    if objective.pass_fail and not 0 <= rewards.min() <= rewards.max() <= 1:
+        return (rewards - rewards.min()) / (np.ptp(rewards) or 1)
+    return rewards
 
 
 def _choose(

@@ -150,7 +150,9 @@ def signs_of_collapse(cycle: CycleFolder, now: Health, short: bool) -> list[str]
         return []
     last = [*recorded(end - WINDOW + 1, end), now]
     lines = warnings([mean_health(first), mean_health(last)])
-    return [f"in means of {WINDOW} cycles, {line}" for line in lines]
+    return [
+        f"in means of {WINDOW} cycles, {line.replace('first cycle', 'first')}" for line in lines
+    ]
 
 
 def step_line(found: Mapping[str, Any], cycles: int) -> str:

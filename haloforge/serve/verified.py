@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from haloforge.config.serve import ServeSettings
 from haloforge.errors import InputError, ResourceError
-from haloforge.schema import Outcome, digest
+from haloforge.schema import PROJECT_FIELDS, Outcome, digest
 from haloforge.serve.replica import RefusedError, stay_on_loopback
 from haloforge.tasks.problems import parse_problem
 from haloforge.verify.limits import run_limits
@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 FIELD = "verify"
 PROBLEM_FIELDS = sorted({*JUDGED_BY, "language"})
 """The fields of a `Problem` that a request may give; its prompt is the last message."""
+_NOT_SERVED = {*PROJECT_FIELDS, "database", "environment"}
 _ABOUT = ("outcome", "tests_passed", "tests_total", "diagnostics")
 
 
@@ -40,6 +41,9 @@ class Judge:
         judged here, or may take more than this server allows."""
         settings = self._verifier.settings
         try:
+            # These would name files of the server, or take more than its limits allow for.
+            if tests.keys() & _NOT_SERVED or tests.get("judge") == "project":
+                raise InputError(f"{FIELD}: a project, a database or an environment is not served")
             # An id of its own: a verifier remembers which problems have broken tests.
             name = digest(json.dumps(tests, sort_keys=True))
             problem = parse_problem({**tests, "problem_id": name, "prompt": prompt}, FIELD)

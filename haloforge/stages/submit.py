@@ -32,9 +32,11 @@ from ray.exceptions import AuthenticationError, RayError
 
 import haloforge
 from haloforge.errors import InfraError, InputError, ResourceError
+from haloforge.files.streams import read_objects
 from haloforge.schema import digest
 from haloforge.store.outputs import sidecar_path
 from haloforge.store.storage import check_address
+from haloforge.tasks.attached import relative_field
 from haloforge.verify.own_sources import COMMAND
 
 if TYPE_CHECKING:
@@ -103,6 +105,18 @@ def named_files(values: Iterable[str]) -> tuple[Path, ...]:
             if (beside := sidecar_path(path)).is_file():  # it says what is held out
                 files[beside] = None
     return tuple(files)
+
+
+def attached_to(source: str | None) -> list[str]:
+    """The projects and databases that the rows of a relative path name by a relative path."""
+    if not source or Path(source).is_absolute() or not Path(source).is_file():
+        return []
+    paths: dict[str, None] = {}
+    with suppress(InputError):  # the job reports what is wrong with its rows
+        for _, row in read_objects(Path(source)):
+            if name := relative_field(row):
+                paths[os.path.normpath(Path(source).parent / row[name])] = None
+    return list(paths)
 
 
 def check_output(path: str | Path | None, flag: str) -> None:

@@ -1,6 +1,7 @@
 """Conversations that end with an answer: those in rows, and those made from references."""
 
 from collections.abc import Iterable
+from textwrap import dedent
 from typing import Any
 
 from haloforge.errors import InputError
@@ -42,8 +43,15 @@ def reference_conversations(problems: Iterable[Problem], language: str) -> list[
     return [
         [
             *in_language(problem, language).turns(),
-            {"role": "assistant", "content": f"```{language}\n{reference.strip()}\n```"},
+            {"role": "assistant", "content": _as_answer(reference, problem, language)},
         ]
         for problem in problems
         if (reference := problem.reference.get(language)) is not None
     ]
+
+
+def _as_answer(reference: str, problem: Problem, language: str) -> str:
+    if len(problem.solution_files) > 1:  # it has a block for each file already
+        return reference
+    code = dedent(reference) if problem.placeholder else reference
+    return f"```{language}\n{code.strip()}\n```"

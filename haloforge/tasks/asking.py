@@ -30,7 +30,7 @@ def with_language_told(problem: Problem) -> Problem:
     """`problem`, with a request for its language if nothing that the model is given names it."""
     language = problem.language or ""
     begun = problem.prefix or problem.answer_start or problem.starter_code.get(language)
-    if language not in LANGUAGES or begun:
+    if language not in LANGUAGES or begun or problem.solution_files:
         return problem
     turns = problem.turns()
     text = "\n".join(turn["content"] for turn in turns)

@@ -13,6 +13,7 @@ from typing import Any
 from haloforge.errors import InputError
 from haloforge.files.jsonl import json_object
 from haloforge.schema import Message, Problem, asked_turns
+from haloforge.tasks.attached import COMMON_WORDS
 from haloforge.tasks.chat import ROLES, parse_chatml, thoughts_in
 from haloforge.tasks.columns import OWN_ID, refuse_misspelt
 from haloforge.tasks.columns import REWARDS as REWARDS
@@ -65,7 +66,7 @@ _TEMPLATE = re.compile(
     re.I,
 )
 """What templates add to a question."""
-_OF_PROBLEMS = frozenset(Problem.model_fields) - BESIDE - IGNORED - {"prompt"}
+_OF_PROBLEMS = frozenset(Problem.model_fields) - BESIDE - IGNORED - COMMON_WORDS - {"prompt"}
 
 
 def own_form(row: dict[str, Any], place: str) -> dict[str, Any]:

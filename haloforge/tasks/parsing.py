@@ -8,6 +8,7 @@ from pydantic import ValidationError
 from haloforge.errors import InputError
 from haloforge.files.jsonl import first_fault
 from haloforge.schema import Problem, SyntaxValueError, digest
+from haloforge.tasks.attached import foreign_columns, implied_judge, with_attachments
 from haloforge.tasks.chat import ROLES, parse_chatml
 from haloforge.tasks.columns import may_hold_tests
 from haloforge.tasks.conversations import TOOL, read_turns, turns_in, unpacked
@@ -60,6 +61,10 @@ def parse_problem(row: dict[str, Any], place: str) -> Problem:
             json.dumps(value, ensure_ascii=False, default=str).encode()
         except UnicodeEncodeError:
             raise InputError(f"{place}: field '{name}': half a surrogate pair, no text") from None
+    foreign = foreign_columns(row)
+    row = {name: value for name, value in row.items() if name not in foreign}
+    if judge := implied_judge(row):
+        row = {**row, "judge": row.get("judge") or judge}
     row = _with_types(row, place)
     if "text" in row:
         row = _unanswered(row, place)
@@ -70,6 +75,7 @@ def parse_problem(row: dict[str, Any], place: str) -> Problem:
         row = {"judge": "stdio", **row}
     elif row.get("test_code"):
         row = {"judge": "function", **row}
+    row = with_attachments(row, place)
     if "problem_id" not in row:
         prefix = [row["prefix"]] if "prefix" in row else []
         row = {**row, "problem_id": digest(row.get("prompt"), row.get("messages"), *prefix)}
@@ -87,11 +93,15 @@ def _with_types(row: dict[str, Any], place: str) -> dict[str, Any]:
     typed = row | {name: as_name(row[name]) for name in _NAMES & row.keys()}
     typed = {name: typed[name] for name in row if name not in _NAMES or typed[name] is not None}
     for name in _UNPACKED & row.keys():
-        if isinstance(row[name], str):
+        is_text = name in _MAY_BE_TEXT and not str(row[name]).lstrip().startswith(("{", "["))
+        if isinstance(row[name], str) and not is_text:
             try:
                 typed[name] = json.loads(row[name])
             except (RecursionError, ValueError):
-                spoken = row.get("language") or ("python" if row.get("test_code") else None)
+                if name in _MAY_BE_TEXT or (name == "reference" and row.get("solution_files")):
+                    continue
+                implied = "python" if row.get("test_code") else None
+                spoken = row.get("language") or ("sql" if row.get("judge") == "sql" else implied)
                 bare = not row[name].lstrip().startswith("```")
                 if name in _BY_LANGUAGE and isinstance(spoken, str) and bare:
                     typed[name] = {spoken: row[name]}  # it is code
@@ -99,6 +109,8 @@ def _with_types(row: dict[str, Any], place: str) -> dict[str, Any]:
                 raise InputError(
                     f"{place}: field '{name}': expected JSON, found {row[name]!r:.40}"
                 ) from None
+    if isinstance(files := typed.get("files"), dict):  # a table gives each row the keys of all
+        typed["files"] = {path: text for path, text in files.items() if text is not None}
     for name in _BY_LANGUAGE & row.keys():
         if isinstance(codes := typed[name], dict):
             typed[name] = {language_of(str(key)) or key: code for key, code in codes.items()}
@@ -109,7 +121,8 @@ def _with_types(row: dict[str, Any], place: str) -> dict[str, Any]:
 
 _NAMES = {"problem_id", "group", "difficulty", "date"}
 _BY_LANGUAGE = {"starter_code", "reference"}
-_UNPACKED = {"messages", "stop", "tests", "limits", "tags", *_BY_LANGUAGE}
+_MAY_BE_TEXT = {"metadata", "test_command", "solution_files"}
+_UNPACKED = {"messages", "stop", "tests", "limits", "tags", "files", *_BY_LANGUAGE, *_MAY_BE_TEXT}
 """Fields with values that are neither text nor numbers."""
 
 

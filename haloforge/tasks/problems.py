@@ -18,6 +18,7 @@ from haloforge.tasks.asking import DEFAULT_LANGUAGE as DEFAULT_LANGUAGE
 from haloforge.tasks.asking import asked_in as asked_in
 from haloforge.tasks.asking import in_language as in_language
 from haloforge.tasks.asking import with_language_told
+from haloforge.tasks.attached import COMMON_WORDS
 from haloforge.tasks.bundled import STARTER as STARTER
 from haloforge.tasks.bundled import bundled_rows
 from haloforge.tasks.chat import whole_line
@@ -28,6 +29,7 @@ from haloforge.tasks.parsing import as_name as as_name
 from haloforge.tasks.parsing import is_answered as is_answered
 from haloforge.tasks.parsing import own_problem
 from haloforge.tasks.parsing import parse_problem as parse_problem
+from haloforge.verify.pinning import by_digest, pinned
 
 if TYPE_CHECKING:
     from transformers import PreTrainedTokenizerBase
@@ -72,7 +74,7 @@ def read_problems(
     stat = Path(source).stat() if Path(source).is_file() else None
     stamp = (stat.st_size, stat.st_mtime_ns) if stat else None  # changes when the file does
     problems = _of_difficulty(list(_read(source, language, stamp)), difficulty, source)
-    return list(fixed_subset(problems, limit, lambda problem: problem.problem_id))
+    return pinned(fixed_subset(problems, limit, lambda problem: problem.problem_id))
 
 
 @lru_cache(maxsize=4)  # the checks before a run read the same sources as its stages
@@ -122,7 +124,8 @@ def as_released(source: str, language: str | None) -> list[Problem]:
         return read_problems(source, language)
     by_prompt: dict[str, Problem] = {}
     for place, row in read_objects(Path(source)):
-        problem = in_language(own_problem(row, place), language)
+        known = {name: value for name, value in row.items() if name not in COMMON_WORDS}
+        problem = in_language(own_problem(known, place), language)
         by_prompt.setdefault(problem.prefix or str(problem.turns()), problem)
     return list(by_prompt.values())
 
@@ -267,4 +270,5 @@ def prompts_digest(problems: Iterable[Problem]) -> str:
     stored with them.
     """
     without = {"reference", "num_public_tests"}
-    return digest(*(p.model_dump_json(exclude=without, exclude_defaults=True) for p in problems))
+    portable = map(by_digest, problems)
+    return digest(*(p.model_dump_json(exclude=without, exclude_defaults=True) for p in portable))

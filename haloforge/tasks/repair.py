@@ -96,7 +96,7 @@ def feedback(problem: Problem, verdict: Mapping[str, Any], own: bool, most: int)
     `own` is true for a custom verifier, whose messages may quote anything."""
     outcome, message = verdict["outcome"], verdict["diagnostics"]
     shown = ""
-    if own or problem.judge == "program":  # which compiles the tests with the answer
+    if own or problem.judge in ("program", "project"):  # these compile the tests with the answer
         pass
     elif outcome in _COMPILING and message.strip():
         shown = f"The compiler says:\n\n{_block(message, most)}"
@@ -127,6 +127,8 @@ def _program(
     found = answer_of(sample, problem, verifier, own)
     if found is None:
         return clipped(answer_text(sample["completion"]).strip(), most)[0]
+    if len(problem.solution_files) > 1:  # it has a block for each file already
+        return clipped(found.code, most)[0]
     return _block(found.code, most, found.language or "")
 
 

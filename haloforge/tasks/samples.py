@@ -1,7 +1,7 @@
 """Reads stored samples to judge, with the place of each for error messages."""
 
 import json
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import chain
 from pathlib import Path
@@ -11,8 +11,10 @@ from haloforge.errors import InputError
 from haloforge.files.streams import read_objects
 from haloforge.schema import SAMPLE_SCHEMA, Problem, digest
 from haloforge.store.shards import sample_shards
+from haloforge.tasks.attached import foreign_columns, implied_judge
 from haloforge.tasks.keys import encodable
 from haloforge.tasks.problems import as_name, parse_problem
+from haloforge.verify.pinning import pinning
 
 NOT_JUDGED = {
     *("messages", "system", "answer_start", "stop", "starter_code", "reference"),
@@ -74,12 +76,12 @@ def _read(
     files = [path]
     if path.is_dir():
         files = sample_shards(path) or sorted(path.glob("*.parquet"))
-    index = -1
+    index, pin = -1, pinning()
     for index, (place, original) in enumerate(chain.from_iterable(map(read_objects, files))):
         if index < len(skipped) and skipped[index]:
             continue
         row = _renamed(original)
-        yield place, row, _sample(row, index, place, problems)
+        yield place, row, _sample(row, index, place, problems, pin)
     if index < 0:
         raise InputError(f"{path}: holds no samples")
 
@@ -96,7 +98,11 @@ def _renamed(row: dict[str, Any]) -> dict[str, Any]:
 
 
 def _sample(
-    row: dict[str, Any], index: int, place: str, problems: Collection[str] | None
+    row: dict[str, Any],
+    index: int,
+    place: str,
+    problems: Collection[str] | None,
+    pin: Callable[[Problem], Problem],
 ) -> dict[str, Any]:
     for name in ("completion", "code", "sample_id", "problem_id"):
         if not isinstance(row.get(name, ""), str):
@@ -109,12 +115,16 @@ def _sample(
     problem_id = row.get("problem_id")
     if problems is None or problem_id is None:
         fields = {name: row[name] for name in JUDGED & row.keys()}
+        if implied_judge(row) in ("project", "sql") and row.get("reference"):
+            fields["reference"] = row["reference"]  # these judges read it
+        foreign = foreign_columns(fields)
+        fields = {name: value for name, value in fields.items() if name not in foreign}
         if not isinstance(row.get("prompt"), str):  # some data sets have turns there
             fields.pop("prompt", None)
         problem_id = problem_id or digest(json.dumps(fields, sort_keys=True))
         prompt = {} if "prefix" in fields else {"prompt": ""}
         parsed = parse_problem({**prompt, **fields, "problem_id": problem_id}, place)
-        problem = parsed.model_dump_json(exclude_defaults=True)
+        problem = pin(parsed).model_dump_json(exclude_defaults=True)
     elif problem_id not in problems:
         raise InputError(f"{place}: field 'problem_id': '{problem_id}' is not among the problems")
     text = {name: encodable(row[name]) for name in ("completion", "code") if name in row}

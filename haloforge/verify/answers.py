@@ -3,12 +3,15 @@
 from hashlib import blake2b
 from typing import NamedTuple
 
-from haloforge.schema import TEST_CODE_JUDGES, Outcome, Problem
+from haloforge.languages import LANGUAGES
+from haloforge.schema import Outcome, Problem
 from haloforge.store.judged import RIGHT
 from haloforge.verify.extract import Extracted
 from haloforge.verify.normalise import normalise
 from haloforge.verify.toolchains import select
 from haloforge.verify.trivial import does_nothing, is_trivial
+
+_SCRIPTS = ("compile", "stdio")
 
 
 class Answer(NamedTuple):
@@ -29,7 +32,9 @@ def describe(
     language = toolchain.language if toolchain else None
     form = _form(problem, normalise(program.code, language))
     # Answers for a judge of functions, or a user's own verifier, need not read or print.
-    if language is None or own or outcome == Outcome.PASSED or problem.judge in TEST_CODE_JUDGES:
+    if language is None or own or outcome == Outcome.PASSED or problem.judge not in _SCRIPTS:
+        return Answer(form, False)
+    if not LANGUAGES[language].recognised:
         return Answer(form, False)
     if problem.judge == "compile":
         return Answer(form, outcome in RIGHT and does_nothing(program.code, language))

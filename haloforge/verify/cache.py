@@ -30,7 +30,7 @@ def content_key(*parts: Any) -> str:
 @functools.cache
 def _judge_digest() -> str:
     package = Path(__file__).parents[1]
-    files = [*sorted(package.glob("languages/*.py")), *sorted(package.glob("verify/**/*.py"))]
+    files = [*sorted(package.glob("languages/*.*")), *sorted(package.glob("verify/**/*.py"))]
     return hashlib.sha256(b"\0".join(file.read_bytes() for file in files)).hexdigest()
 
 

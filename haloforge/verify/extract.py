@@ -30,6 +30,7 @@ from typing import Any
 
 from haloforge.languages import LANGUAGES
 from haloforge.schema import TEST_CODE_JUDGES, UNPARSED, Problem
+from haloforge.verify.answer_files import as_completion, labelled_blocks, labelled_files
 from haloforge.verify.blocks import Block, answer_text, blocks
 from haloforge.verify.function.reading import free_names
 from haloforge.verify.likeness import C_FAMILY, guess_language, program_likeness
@@ -46,6 +47,7 @@ from haloforge.verify.statements import (
 from haloforge.verify.toolchains import default_language, language_of
 
 _ALL_OF_ANSWER = re.compile(r"^from solution import \*", re.M)
+_NAMED = re.compile(r"(?<=`)\w+|\b\w+(?=\()")
 NEUTRAL_TAGS = {"", "text", "txt", "plain", "plaintext", "code", "none", "solution", "answer"}
 BRACES = tuple(name for name, language in LANGUAGES.items() if language.braces)
 PLAIN_BUILD = "multipl-e"
@@ -109,14 +111,36 @@ def answer_of(
         return as_it_stands(completion, language)
     if problem.extraction is not None:
         return as_it_stands(_as_officially(sample["completion"], problem), language)
-    if own and problem.language and not language_of(problem.language):
+    named = LANGUAGES.get(language_of(problem.language or "") or "")
+    if own and problem.language and not (named and named.recognised):
         return last_block(sample["completion"])
     prompt = problem.turns()[-1]["content"]
-    wanted = wanted_by(
-        prompt, language, problem.judge, problem.test_code or "", problem.entry_point or ""
-    )
+    if problem.solution_files:
+        return _for_project(sample["completion"], problem, language)
+    judge = "function" if problem.judge == "project" else problem.judge
+    wanted = wanted_by(prompt, language, judge, problem.test_code or "", problem.entry_point or "")
     answer = extract(sample["completion"], language, wanted)
     return answer or last_block(sample["completion"]) if own else answer
+
+
+def _for_project(completion: str, problem: Problem, language: str | None) -> Extracted | None:
+    """The code for a project's only solution file, or all its files as one labelled text."""
+    paths = problem.solution_files
+    files = labelled_files(completion, paths)
+    if len(paths) > 1:
+        return Extracted(as_completion(files, language), language) if files else None
+    if files:
+        return Extracted(files[paths[0]], language)
+    labelled = labelled_blocks(completion, paths)
+    if not labelled:  # a project's file, or a part of one, need not look like a program
+        return as_it_stands(answer_text(completion), language)
+    own = [block for label, block in labelled if not label]
+    if own and len(own) < len(labelled):  # the others are tests, or examples of its use
+        completion = "\n".join(f"````{block.tag}\n{block.code}````" for block in own)
+    names = names_of(problem.reference.get(language, ""), language) if language else set()
+    if language and not names:
+        names = set(_NAMED.findall(problem.turns()[-1]["content"]))
+    return extract(completion, language, Wanted(frozenset(names)))
 
 
 def is_oversized(sample: Mapping[str, Any]) -> bool:
@@ -296,9 +320,13 @@ def _is_excerpt(codes: Sequence[str], index: int) -> bool:
 
 def _language(block: Block, wanted: str | None) -> str | None:
     """The language to judge a block in; None if it is no answer in the `wanted` one."""
+    tagged, neutral = language_of(block.tag), block.tag.lower() in NEUTRAL_TAGS
+    if wanted and not LANGUAGES[wanted].recognised:  # only the tag can tell
+        return wanted if tagged == wanted or (neutral and not COMMAND.match(block.code)) else None
     if COMMAND.match(block.code):
         return None
-    tagged, neutral = language_of(block.tag), block.tag.lower() in NEUTRAL_TAGS
+    if tagged and not LANGUAGES[tagged].by_tag:
+        tagged = None
     if wanted is None:
         return tagged or (guess_language(block.code) if neutral else None)
     if tagged and _same_family(tagged, wanted):
@@ -316,6 +344,8 @@ def _same_family(one: str, other: str) -> bool:
 
 def _unfenced(text: str, wanted_language: str | None, wanted: Wanted) -> Extracted | None:
     """The first to the last line of code, or the body of the function that the prompt begins."""
+    if wanted_language and not LANGUAGES[wanted_language].recognised:
+        return as_it_stands(text, wanted_language)
     for language in [wanted_language] if wanted_language else LANGUAGES:
         is_code = LANGUAGES[language].code_line.search
         lines = text.split("\n")

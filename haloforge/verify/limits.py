@@ -51,6 +51,9 @@ class BoxLimits:
     """Files and folders at a time."""
     single_process: bool
     """Deny new processes, but not threads."""
+    open_files: int = OPEN_FILES
+    writes: bool = False
+    """A single process may write to its folder in every tier, not only in that with namespaces."""
 
 
 def compile_limits(settings: VerifySettings) -> BoxLimits:
@@ -93,7 +96,7 @@ def rlimits(limits: BoxLimits, namespaces: bool) -> dict[int, int]:
         resource.RLIMIT_AS: (limits.memory_mb + SPARE_ADDRESSES_MIB) * MIB,
         resource.RLIMIT_CPU: kernel_cpu_s(limits),
         resource.RLIMIT_FSIZE: limits.file_mb * MIB,
-        resource.RLIMIT_NOFILE: OPEN_FILES,
+        resource.RLIMIT_NOFILE: limits.open_files,
         resource.RLIMIT_MEMLOCK: 0,
         resource.RLIMIT_CORE: 0,
         # Deep recursion may use all of the memory. Threads get libc's 2 MiB for "unlimited".

@@ -15,10 +15,11 @@ file is sent to the actors, so it can import installed packages but no files bes
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from numbers import Real
 from typing import Protocol
 
 from haloforge.errors import HaloforgeError, InfraError
-from haloforge.schema import Outcome, Problem
+from haloforge.schema import UNSCORED, Outcome, Problem
 from haloforge.verify.judges.judgement import Judgement, failure, is_lasting
 from haloforge.verify.likeness import guess_language
 from haloforge.verify.limits import BoxLimits, compile_limits, run_limits
@@ -31,6 +32,7 @@ from haloforge.verify.toolchains import AUTO, select
 __all__ = ["BoxedRunner", "Judgement", "Outcome", "OwnVerifier", "Problem", "RunResult"]
 
 STATUSES: dict[int | None, Outcome] = {1: Outcome.WRONG_ANSWER, 2: Outcome.COMPILE_ERROR}
+MAX_REWARD = 1e6  # verdicts store 32-bit numbers
 NOT_RUN = (126, 127)  # exit statuses of a shell that cannot run a command
 COMPILED = {Outcome.COMPILED, Outcome.COMPILED_WITH_WARNINGS, Outcome.WRONG_ANSWER, Outcome.PASSED}
 
@@ -144,7 +146,10 @@ class OwnJudge:
         if not isinstance(judgement, Judgement) or judgement.outcome not in set(Outcome):
             reason = f"judge() returned {judgement!r}, not a Judgement"
             raise InfraError(f"verifier {self.name}: {reason}")
-        outcome = Outcome(judgement.outcome)
+        outcome, reward = Outcome(judgement.outcome), judgement.reward
+        if reward is not None and not (isinstance(reward, Real) and abs(reward) <= MAX_REWARD):
+            reason = f"expected a reward between -{MAX_REWARD:g} and {MAX_REWARD:g}, not {reward!r}"
+            raise InfraError(f"verifier {self.name}: {reason}")
         return replace(
             judgement,
             outcome=outcome,
@@ -154,4 +159,5 @@ class OwnJudge:
             compile_ms=runner.compile_ms,
             run_ms=runner.run_ms,
             lasting=judgement.lasting and runner.lasting,
+            reward=None if reward is None or outcome in UNSCORED else float(reward),
         )

@@ -53,6 +53,12 @@ class Places:
     """Folders that are searched before all others."""
     python: str = ""
     """The interpreter of Python answers; empty for the system's."""
+    tools: tuple[str, ...] = ()
+    """Programs that sandboxes may run besides the compilers."""
+    shown: tuple[str, ...] = ()
+    """More folders that sandboxes may read, such as an environment's."""
+    variables: tuple[tuple[str, str], ...] = ()
+    """Environment variables in sandboxes, by which tools find those folders."""
 
     def find(self, program: str) -> Path | None:
         """The real path of a program that sandboxes can run, None if there is none. Raises
@@ -67,7 +73,7 @@ class Places:
     def folders(self, programs: tuple[str, ...]) -> list[str]:
         """The folders of `programs` and Python that sandboxes see besides the system's."""
         tools = (str(_folder_of(path)) for path in self._outside_system(programs))
-        names = [*self._first(), *tools, *self.interpreter().folders]
+        names = [*self._first(), *tools, *self.interpreter().folders, *self.shown]
         return list(dict.fromkeys(name for name in names if not _is_system(Path(name))))
 
     def interpreter(self) -> Interpreter:
@@ -115,7 +121,7 @@ class Places:
 
     def _outside_system(self, programs: tuple[str, ...]) -> list[Path]:
         paths = []
-        for program in programs:
+        for program in (*programs, *self.tools):
             with contextlib.suppress(ResourceError):  # reported when the program is needed
                 paths.append(self.find(program))
         return [path for path in paths if path and not _is_system(path)]
@@ -142,7 +148,7 @@ def output_of(argv: Sequence[str | Path], environment: Mapping[str, str] | None 
     """What a tool prints on this host. Raises ResourceError if it does not run."""
     try:
         return subprocess.run(
-            argv, env=environment, capture_output=True, text=True, timeout=60, check=True
+            argv, input="", env=environment, capture_output=True, text=True, timeout=60, check=True
         ).stdout
     except (OSError, subprocess.SubprocessError) as error:
         raise ResourceError(f"{argv[0]} does not run ({error})") from error

@@ -29,6 +29,7 @@ from typing import Any
 
 from haloforge.errors import HaloforgeError, InfraError, ResourceError
 from haloforge.languages.cpp import HEADERS
+from haloforge.schema import is_inside
 from haloforge.verify import canaries
 from haloforge.verify.box import Box
 from haloforge.verify.guards import landlock_version
@@ -47,7 +48,7 @@ from haloforge.verify.places import SYSTEM, Places
 from haloforge.verify.process import RunResult, sealed_file
 from haloforge.verify.seccomp import seccomp_filter
 from haloforge.verify.settings import VerifySettings
-from haloforge.verify.spawner import BOX, PACKAGES, STDOUT
+from haloforge.verify.spawner import BOX, FIXED_TREE, PACKAGES, STDOUT, TREE
 from haloforge.verify.toolchains import PYTHON, programs
 
 BUBBLEWRAP, LANDLOCK, UNSAFE = "bubblewrap", "landlock", "unsafe"
@@ -70,8 +71,11 @@ DEVICES = ("/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom")
 SYSTEM_FILES = (
     "/etc/alternatives",
     "/etc/ld.so.cache",
+    "/etc/mono",
     *map(str, Path("/etc").glob("java-*-openjdk")),
 )
+MONO = "mono"
+"""The runtime of C#, which does not start without /proc/self/maps."""
 CANARY_SETTINGS = VerifySettings(
     run_wall_s=20, run_memory_mb=256, processes=32, output_kb=64, file_mb=4
 )
@@ -177,6 +181,20 @@ class Sandbox:
             )
         return sandbox
 
+    def require(self, executable: str) -> None:
+        """Raises ResourceError if this tier cannot run that runtime."""
+        if executable == MONO and self.guards.landlock and not self.guards.namespaces:
+            raise ResourceError(
+                f"{executable} needs a /proc, which the sandbox tier {self.tier} cannot give it: "
+                f"{INSTALL}, and allow user namespaces"
+            )
+
+    def with_places(self, places: Places) -> "Sandbox":
+        """Sandboxes of the same tier that see other `places`. They have a spawner of their own."""
+        other = Sandbox(self.tier, self._bubblewrap, self._copy, self.guards)
+        other.places, other.compiling, other._headers = places, self.compiling, self._headers
+        return other
+
     def show_headers(self, folder: Path | None) -> None:
         """Mount precompiled C++ headers at HEADERS in new sandboxes, in tiers with namespaces."""
         if folder != self._headers:
@@ -224,6 +242,9 @@ class Sandbox:
         program prints into a file, as in contests; the result lacks that output if the program was
         killed. Raises InfraError if the sandbox does not start.
         """
+        self.require(executable)
+        if wrong := [n for n in files if n not in (TREE, FIXED_TREE) and not is_inside(n)]:
+            raise InfraError(f"a sandbox's file needs a path such as 'src/a.py', not '{wrong[0]}'")
         if not self.guards.limits:
             limits = replace(limits, **UNLIMITED)
         with ExitStack() as kept, ExitStack() as sent, self._lock:
@@ -255,8 +276,9 @@ class Sandbox:
                 "files": {name: indexes[name] for name in contents},
                 "streams": {number: indexes[number] for number in streams},
                 "executable": str(self.places.find(executable)) if executable else "",
+                "maps": executable == MONO,
                 "into_file": into_file,
-                **self._guard_settings(limits, len(stdin), into_file),
+                **self._guard_settings(limits, len(stdin), into_file, executable == MONO),
             }
             request_file = file(marshal.dumps(request, 2))
             fds = [request_file, status_end, *streams.values(), *contents.values()]
@@ -268,12 +290,14 @@ class Sandbox:
             box.into_file = into_file
             return box
 
-    def _guard_settings(self, limits: BoxLimits, stdin: int, into_file: bool) -> dict[str, Any]:
+    def _guard_settings(
+        self, limits: BoxLimits, stdin: int, into_file: bool, mono: bool = False
+    ) -> dict[str, Any]:
         """The part of a request that sets up the guards; `stdin` is the input's size in bytes."""
         guards, single, landlock = self.guards, limits.single_process, landlock_version()
         more_readable = ("/proc", HEADERS, PACKAGES) if guards.namespaces else ()
         rules = {
-            "own_writable": guards.namespaces or not single,
+            "own_writable": guards.namespaces or not single or limits.writes,
             "readable": [*self._readable, *more_readable],
             "writable": [*DEVICES, STDOUT] if into_file else list(DEVICES),
             "abi": landlock,
@@ -285,7 +309,7 @@ class Sandbox:
             "inodes": limits.files,
             "rlimits": rlimits(limits, guards.namespaces) if guards.limits else {},
             "landlock": rules if guards.landlock and landlock else None,
-            "seccomp": seccomp_filter(single, landlock=instead) if guards.seccomp else b"",
+            "seccomp": seccomp_filter(single, None, instead, mono) if guards.seccomp else b"",
         }
 
     def _running_launcher(self) -> Launcher:
@@ -307,7 +331,8 @@ class Sandbox:
             if os.geteuid() == 0:  # the spawner deletes both if this process is killed
                 for path in (f"{folder}{PACKAGES}", folder):
                     os.chown(path, UNPRIVILEGED, UNPRIVILEGED)
-        environment = {**SPAWNER_ENVIRONMENT, "PATH": self.places.path(programs())}
+        variables = {**dict(self.places.variables), "PATH": self.places.path(programs())}
+        environment = {**SPAWNER_ENVIRONMENT, **variables}
         *before, python = self.places.interpreter().command
         self._launcher = Launcher([*command, *before], environment, folder, python)
         return self._launcher

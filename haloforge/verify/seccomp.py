@@ -169,12 +169,17 @@ def _none_of(index: int, *values: int) -> bytes:
 
 @functools.cache
 def seccomp_filter(
-    single_process: bool, machine: str | None = None, landlock: int | None = None
+    single_process: bool,
+    machine: str | None = None,
+    landlock: int | None = None,
+    mono: bool = False,
 ) -> bytes:
     """The BPF program, an array of `struct sock_filter`, with OWN_PID as a placeholder.
 
     `landlock` is the version of Landlock, 0 if none, for a sandbox without namespaces; None with
-    them. Raises ResourceError on machines other than x86_64 and aarch64.
+    them. Mono prints a complaint into the program's output if it cannot set a thread's scheduler,
+    so with `mono` that call does nothing and reports success. Raises ResourceError on machines
+    other than x86_64 and aarch64.
     """
     machine = machine or platform.machine()
     if machine not in AUDIT_ARCH:
@@ -191,6 +196,8 @@ def seccomp_filter(
     if single_process or landlock in range(6):
         for numbers in SIGNALS.values():
             program += _case(numbers[column], _one_of(0, OWN_PID), allow)
+    if mono:
+        program += _deny(SCHEDULING["sched_setscheduler"][column], 0)
     for numbers in SCHEDULING.values():
         program += _case(numbers[column], _one_of(0, 0, OWN_PID), allow)
     program += _case(SETPRIORITY[column], _one_of(0, PRIO_PROCESS), _one_of(1, 0, OWN_PID), allow)

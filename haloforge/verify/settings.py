@@ -1,14 +1,22 @@
 """Settings of the verifier: toolchain, number of actors, limits of one sandbox."""
 
+from contextlib import suppress
+from dataclasses import replace
 from difflib import get_close_matches
+from pathlib import Path
+from typing import Any
 
-from pydantic import Field, field_validator, model_validator
+from pydantic import Field, PrivateAttr, field_serializer, field_validator, model_validator
 
 from haloforge.errors import InputError
+from haloforge.languages import register
+from haloforge.languages.file import LanguageFile
 from haloforge.schema import Problem, Section
 from haloforge.store.run import Identity, identity_of
+from haloforge.verify.language_files import PATHS, read_languages
 from haloforge.verify.own_sources import OwnSource, find_own, installed
 from haloforge.verify.places import Places, given_places
+from haloforge.verify.snapshots import environment_named
 from haloforge.verify.toolchains import AUTO, select, toolchain_names
 
 # How work is distributed, which affects no verdict.
@@ -57,6 +65,36 @@ class VerifySettings(Section):
     """Also judge each completion as it is, with nothing extracted: `raw_outcome`."""
     unsafe_no_sandbox: bool = False
     """Run model-written code with resource limits alone: it can read and write what you can."""
+    languages: tuple[LanguageFile, ...] = ()
+    """YAML files that add a language, or add compiler flags or a linter to a known one."""
+    environment: str | None = None
+    """The name of the libraries that programs may use, from `halo-forge env prepare`."""
+
+    _snapshot: str | None = PrivateAttr(None)
+
+    def model_post_init(self, _context: Any) -> None:
+        """Notes what the environment is now, so that all verifiers of a run get the same one. It
+        may be missing on a machine that only submits the run."""
+        with suppress(InputError):
+            self._snapshot = self.environment and str(environment_named(self.environment))
+
+    def __setstate__(self, state: dict[Any, Any]) -> None:
+        """Makes the languages known in each process that receives these settings."""
+        super().__setstate__(state)
+        for file in self.languages:
+            register(file)
+
+    @model_validator(mode="before")
+    @classmethod
+    def _read_languages(cls, fields: Any) -> Any:
+        """Replaces paths by the files' content, which then goes wherever the settings go."""
+        if not isinstance(fields, dict) or "languages" not in fields:
+            return fields
+        return {**fields, "languages": read_languages(fields["languages"])}
+
+    @field_serializer("languages")
+    def _briefly(self, files: tuple[LanguageFile, ...]) -> list[dict[str, Any]]:
+        return [file.model_dump(mode="json", exclude_defaults=True) for file in files]
 
     @field_validator("verifier")
     @classmethod
@@ -79,13 +117,25 @@ class VerifySettings(Section):
             raise InputError("verify.min_actors is more than verify.max_actors")
         return self
 
+    @property
+    def language_paths(self) -> list[str]:
+        """The paths from which this process read the language files."""
+        return [PATHS[file] for file in self.languages if file in PATHS]
+
     def own(self) -> OwnSource | None:
         """The custom verifier, if `verifier` names one."""
         return None if self.verifier in (AUTO, *toolchain_names()) else find_own(self.verifier)
 
     def places(self) -> Places:
         """Where this machine's tools are. Raises InputError for missing folders."""
-        return given_places(self.path, self.python)
+        tools = (program for file in self.languages for program in file.programs)
+        return replace(given_places(self.path, self.python), tools=tuple(tools))
+
+    def environment_of(self, problem: Problem | None = None) -> str | None:
+        """The snapshot of the problem's environment or else of the settings', or None if there is
+        none. Raises InputError for a name that was not prepared."""
+        name = (problem and problem.environment) or self._snapshot or self.environment
+        return str(environment_named(name)) if name else None
 
     def tests(self, problem: Problem) -> bool:
         """Whether answers to `problem` are tested, not just compiled."""
@@ -102,4 +152,8 @@ class VerifySettings(Section):
         """The settings that affect a verdict, for the identity of a run."""
         own = self.own()
         identity = identity_of(self, {*FLEET, "cache", "path", "python"})
+        if self.languages:
+            identity["languages"] = self._briefly(self.languages)
+        if environment := self.environment_of():
+            identity["environment"] = Path(environment).name
         return {**identity, "verifier": own.name} if own else identity

@@ -48,6 +48,11 @@ from haloforge.verify.interpreter import Program, finish, hide, python
 BOX = "/box"
 STDOUT = "/dev/stdout"
 PACKAGES = "/packages"
+TREE, FIXED_TREE = ".", "./"
+"""The names of a request's files that hold a whole tree (see `trees.py`). The program cannot change
+the second one, but can create files beside its top entries."""
+ALL_IS_STACK = "10000-20000 ---p 0 00:00 0\n20000-ffffffffffff rw-p 0 00:00 0 [stack]\n"
+"""A /proc/self/maps that tells nothing, but lets libc work out the bounds of the main stack."""
 READY = b"ready"
 MOST_FDS = 250
 COUNT_EVERY_S = 0.02
@@ -79,6 +84,9 @@ def main(codes: list[int]) -> Program:
     signal.pthread_sigmask(signal.SIG_SETMASK, {signal.SIGINT, signal.SIGTERM})
     if os.path.isdir(shared + PACKAGES):
         sys.path.append(shared + PACKAGES)
+    if packages := os.environ.get("PYTHONPATH"):  # those of an environment precede the system's
+        system = (at for at, path in enumerate(sys.path) if "packages" in path)
+        sys.path.insert(next(system, len(sys.path)), packages)
     for name in PRELOADED.split():
         __import__(name)
     hide()
@@ -285,6 +293,9 @@ def enter(fds: list[int], folder: str, first: int, failure: int) -> Program:
             bind_to_parent(first, SIGKILL)
         else:
             mount_folder(request, fds)
+        if FIXED_TREE in request["files"]:
+            fix_tree(write_tree(fds[request["files"].pop(FIXED_TREE)], folder), folder, not first)
+        if not first:
             call("unshare", CLONE_NEWUSER)  # each sandbox has its own count of processes
         write_files(request["files"], fds, folder)
         os.chdir(folder)
@@ -326,16 +337,56 @@ def mount_folder(request: dict[str, Any], fds: list[int]) -> None:
     if request["executable"]:
         os.mkdir("/proc/self")
         os.symlink(request["executable"], "/proc/self/exe")
+    if request["maps"]:
+        with open("/proc/self/maps", "w") as maps:
+            maps.write(ALL_IS_STACK)
     call("mount", b"/proc/box", BOX.encode(), None, MS_BIND, None)
     call("mount", None, b"/proc", None, MS_REMOUNT | MS_BIND | MS_RDONLY | safe, None)
 
 
 def write_files(files: dict[str, int], fds: list[int], folder: str) -> None:
     """Copy the descriptors at these indexes into files in `folder`."""
-    for name, index in files.items():
+    for name, index in list(files.items()):
+        if name == TREE:
+            files.update(dict.fromkeys(write_tree(fds[index], folder), index))
+            continue
+        if "/" in name:
+            os.makedirs(os.path.dirname(f"{folder}/{name}"), exist_ok=True)
         file = os.open(f"{folder}/{name}", os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o755)
         copy(fds[index], file, os.fstat(fds[index]).st_size)
         os.close(file)
+
+
+def write_tree(source: int, folder: str) -> list[str]:
+    """Create the files and links of a packed tree in `folder`, and return their paths."""
+    tree = marshal.loads(os.pread(source, os.fstat(source).st_size, 0))
+    for name, content in tree.items():
+        path = f"{folder}/{name}"
+        os.makedirs(os.path.dirname(path), exist_ok=True)
+        if isinstance(content, str):
+            os.symlink(content, path)
+            continue
+        with open(os.open(path, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o755), "wb") as file:
+            file.write(content)
+    return list(tree)
+
+
+def fix_tree(names: list[str], folder: str, mounts: bool) -> None:
+    """Make these files read-only. Without `mounts` that is done by their modes, which the program
+    may not change, but it can then still rename the top entries."""
+    for top in {name.partition("/")[0] for name in names}:
+        path = f"{folder}/{top}"
+        if os.path.islink(path):
+            continue
+        if mounts:
+            call("mount", path.encode(), path.encode(), None, MS_BIND, None)
+            flags = MS_REMOUNT | MS_BIND | MS_RDONLY | MS_NOSUID | MS_NODEV
+            call("mount", None, path.encode(), None, flags, None)
+            continue
+        for inner, folders, files in os.walk(path):
+            for name in (*folders, *files):
+                os.chmod(f"{inner}/{name}", 0o555)
+        os.chmod(path, 0o555)
 
 
 def keep_streams(streams: dict[int, int], fds: list[int], failure: int) -> int:

@@ -3,18 +3,21 @@
 import functools
 import os
 import re
-from collections.abc import Iterator
-from dataclasses import dataclass
+import shlex
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
 from itertools import zip_longest
 from pathlib import Path
 
 from haloforge.errors import InputError, ResourceError
 from haloforge.languages import LANGUAGES
+from haloforge.languages.file import LanguageFile
 from haloforge.languages.language import Compiler, Language
 from haloforge.languages.python import STARTED
-from haloforge.schema import CODE_JUDGES, Problem
+from haloforge.schema import CODE_JUDGES, Problem, digest
 from haloforge.verify.places import Places, box_python, output_of
 from haloforge.verify.process import STDERR_CAP, RunResult
+from haloforge.verify.spawner import TREE
 
 AUTO = "auto"
 # The fast linker mold, if installed: linking takes a third of the time to compile a short program.
@@ -37,11 +40,25 @@ class Toolchain(Compiler):
     @property
     def program(self) -> str:
         """The program's file name in its sandbox."""
+        if self.from_file:
+            return TREE
         return self.source if self.interpreted else "program"
 
     def warned(self, compilation: RunResult) -> bool:
         """Whether the compiler warned, or may have in diagnostics that were cut off."""
         return self.warning in compilation.stderr or len(compilation.stderr) >= STDERR_CAP
+
+    def with_flags(self, flags: Sequence[str]) -> "Toolchain":
+        """This toolchain with more options for its compiler. Raises InputError if it has none."""
+        if not flags:
+            return self
+        if self.from_file and self.compile:
+            return replace(self, compile=(*self.compile, *flags))
+        if not self.flags_after:
+            raise InputError(f"{self.language} has no compiler to take 'flags'; use 'check'")
+        *shell, script = self.compile
+        script = script.replace(self.flags_after, f"{self.flags_after} {shlex.join(flags)}", 1)
+        return replace(self, compile=(*shell, script))
 
 
 def _here(command: tuple[str, ...]) -> tuple[str, ...]:
@@ -65,8 +82,28 @@ def _toolchain(language: Language, compiler: Compiler) -> Toolchain:
         tags=language.tags,
         source=language.source,
         interpreted=language.interpreted,
-        linker="mold" if MOLD and "MOLD" in compiler.compile[-1] else "",
+        linker="mold" if MOLD and "MOLD" in "".join(compiler.compile) else "",
     )
+
+
+@functools.lru_cache(maxsize=64)
+def configured(row: Toolchain, files: tuple[LanguageFile, ...]) -> Toolchain:
+    """`row` as the language `files` of the settings define and extend it. Raises InputError."""
+    for file in files:
+        if file.fence == row.language:
+            language = file.language()
+            row = _toolchain(language, language.compilers[0])
+    for file in files:
+        if file.extends and language_of(file.extends) == row.language:
+            if file.check and row.check:
+                raise InputError(f"verify.languages: {row.language} has more than one 'check'")
+            row = replace(
+                row.with_flags(file.flags),
+                check=file.check or row.check,
+                tools=(*row.tools, *file.programs),
+                files=(*row.files, *file.files.items()),
+            )
+    return row
 
 
 def toolchains() -> Iterator[Toolchain]:
@@ -124,17 +161,28 @@ def select(
     return named[0] if named else None
 
 
-def needed(verifier: str, problem: Problem, places: Places = HERE) -> Toolchain | None:
+def needed(
+    verifier: str, problem: Problem, places: Places = HERE, files: tuple[LanguageFile, ...] = ()
+) -> Toolchain | None:
     """The toolchain that a problem needs, None if its answers decide. Raises InputError if its
     language or judge has none, ResourceError if it is not installed."""
     name = f"problem {problem.problem_id}"
     if verifier == AUTO and problem.language and not language_of(problem.language):
         raise InputError(
             f"{name}: no toolchain for language '{problem.language}'; "
-            f"known: {', '.join(languages())}"
+            f"known: {', '.join(languages())}; verify.languages adds others"
         )
     row = select(verifier, problem.language, None)
     if row is not None:
+        row = configured(row, files)
+        if (problem.judge == "sql") != (row.language == "sql"):
+            raise InputError(
+                f"{name}: only SQL is judged by judge 'sql', and only by that, with a 'database'"
+            )
+        if problem.judge == "compile" and not (row.compile or row.check):
+            raise InputError(
+                f"{name}: it has no tests, and {row.language} has no 'compile' command"
+            )
         if problem.judge in CODE_JUDGES and row.language != "python":
             raise InputError(f"{name}: judge '{problem.judge}' is for Python, not {row.language}")
         if problem.judge == "program" and row.language != problem.language:
@@ -149,32 +197,38 @@ def needed(verifier: str, problem: Problem, places: Places = HERE) -> Toolchain 
 @functools.cache
 def version(row: Toolchain, places: Places = HERE) -> str:
     """Name and version, such as `gcc 12.2.0 mold`. Raises ResourceError if it is not installed."""
-    is_python = row.name == "python"
+    is_python = row.version[0] == box_python()
     program = places.python or box_python() if is_python else require(row, places)
     environment = {**os.environ, "PATH": places.path((row.version[0],))}
     try:
         text = output_of([program, *row.version[1:]], environment)
     except ResourceError as error:
-        raise ResourceError(f"{error}: {_install(row)}") from error
+        if not row.from_file:
+            raise ResourceError(f"{error}: {_install(row)}") from error
+        text = f"({digest(Path(program).read_bytes().hex())[:8]})"  # it knows no --version
     number = re.search(r"\d+\.[\w.]+", text)
     return f"{row.name} {number[0] if number else text.strip()} {row.linker}".rstrip()
 
 
 def require(row: Toolchain, places: Places = HERE) -> str:
     """The compiler's path. Raises ResourceError, with a command to install it, if it is missing."""
-    try:
-        path = places.find(row.version[0])
-    except ResourceError as error:
-        raise ResourceError(f"{row.language}: {error}, or {_install(row)}") from None
-    if path is None:
-        raise ResourceError(f"{row.language} needs {row.version[0]}: {_install(row)}")
-    return str(path)
+    paths = []
+    for program in (row.version[0], *row.tools):
+        try:
+            paths.append(places.find(program))
+        except ResourceError as error:
+            raise ResourceError(f"{row.language}: {error}, or {_install(row)}") from None
+        if paths[-1] is None:
+            advice = "install it" if program in row.check[:1] else _install(row)
+            raise ResourceError(f"{row.language} needs {program}: {advice}")
+    return str(paths[0])
 
 
 def programs() -> tuple[str, ...]:
     """The compilers and interpreters that sandboxes may run, besides Python."""
-    return tuple(dict.fromkeys(row.version[0] for row in toolchains() if row.name != "python"))
+    names = (name for row in toolchains() for name in (row.version[0], *row.tools))
+    return tuple(dict.fromkeys(name for name in names if name != box_python()))
 
 
 def _install(row: Toolchain) -> str:
-    return f"apt-get install {row.package}"
+    return f"apt-get install {row.package}" if row.package else "install it, or set verify.path"

@@ -1,6 +1,7 @@
 """The verifier: turns a completion into a verdict."""
 
 import contextlib
+import json
 import re
 import threading
 from collections.abc import Callable, Iterable, Mapping
@@ -10,7 +11,7 @@ from importlib import metadata
 from typing import TYPE_CHECKING, Any
 
 from haloforge.errors import InfraError, InputError, ProblemFaultError, ResourceError
-from haloforge.schema import CODE_JUDGES, Outcome, Problem, Verdict
+from haloforge.schema import CODE_JUDGES, PROJECT_FIELDS, Outcome, Problem, Verdict
 from haloforge.store.cache import cache_folder
 from haloforge.verify import rewards, toolchains
 from haloforge.verify.answers import describe
@@ -28,10 +29,14 @@ from haloforge.verify.headers import precompile, show
 from haloforge.verify.judges import Judgement, judge
 from haloforge.verify.own import OwnJudge
 from haloforge.verify.own_sources import OwnSource
+from haloforge.verify.pinning import pinned
+from haloforge.verify.project.judge import Expected, Project
 from haloforge.verify.sandbox import BUBBLEWRAP, UNSAFE, Sandbox
 from haloforge.verify.settings import FLEET, VerifySettings
+from haloforge.verify.sql.judge import judge_sql
 from haloforge.verify.statements import joined
 from haloforge.verify.trivial import defines_nothing
+from haloforge.verify.workplaces import Workplace, Workplaces
 
 if TYPE_CHECKING:
     import ray
@@ -40,9 +45,11 @@ ATTEMPTS = 2
 DIAGNOSTICS_BYTES = 4096
 JUDGED_BY = {
     *("judge", "tests", "limits", "comparison", "float_tolerance", "checker"),
-    *("test_code", "entry_point", "ignore_case"),
+    *("test_code", "entry_point", "ignore_case", "database", *PROJECT_FIELDS),
 }
 """The fields of a problem that affect a judgement."""
+_BY_FILES = ("project", "sql")
+_ATTACHED = {*PROJECT_FIELDS, "database", "environment", "reference"}
 _JUDGED = vars(Judgement(Outcome.NO_CODE)).keys() & Verdict.model_fields.keys()
 
 
@@ -54,7 +61,9 @@ def require_toolchains(verifier: VerifySettings | str, problems: Iterable[Proble
     for row in toolchains.toolchains():
         if verifier == row.name:
             toolchains.require(row, places)
-    needed = {toolchains.needed(verifier, problem, places) for problem in problems}
+    settings.environment_of()
+    others = (problem for problem in problems if problem.judge != "project")  # it has a runner
+    needed = {toolchains.needed(verifier, each, places, settings.languages) for each in others}
     return any(row is None or row.language == "cpp" for row in needed)
 
 
@@ -93,6 +102,10 @@ class Verifier:
         if not self._precompiled and not self.own:
             with contextlib.suppress(OSError, ResourceError):  # reported once C++ is needed
                 show(self.sandbox)  # before anything runs, since it restarts the sandbox
+        self._workplaces = Workplaces()
+        self._baselines: dict[str, Expected] = {}
+        """The tests that the reference of each project's problem passes, by `_key`."""
+        self._workplace(None)  # a node on which the environment does not work refuses to start
         if may_be_cpp:
             self._precompile()
 
@@ -101,6 +114,21 @@ class Verifier:
         if not self.own:
             require_toolchains(self.settings, problems.values())
         self.problems = problems
+
+    def check(self, problem: Problem) -> None:
+        """Raises InputError or ResourceError if this machine cannot judge answers to `problem`."""
+        try:
+            [problem] = pinned([problem])
+            place = self._workplace(problem)
+            if problem.judge == "project" and not self.own:
+                Project(problem, place)
+            elif row := not self.own and toolchains.select(toolchains.AUTO, problem.language, None):
+                self.sandbox.require(toolchains.configured(row, self.settings.languages).executable)
+        except (InputError, ResourceError) as error:
+            raise type(error)(f"problem {problem.problem_id}: {error}") from None
+
+    def _workplace(self, problem: Problem | None) -> Workplace:
+        return self._workplaces.of(problem, self.sandbox, self.settings)
 
     def _precompile(self) -> None:
         """Make the precompiled headers with the first C++ answer, whose problem may be its own."""
@@ -147,7 +175,8 @@ class Verifier:
     def _try(self, answer: Extracted | None, problem: Problem) -> tuple[str, Judgement]:
         """The toolchain's name and the judgement. Failures are retried, except for tests that have
         been broken twice before."""
-        tests = (problem.problem_id, hash((problem.test_code, problem.checker)))
+        attached = problem.model_dump_json(include=_ATTACHED) if problem.judge in _BY_FILES else ""
+        tests = (problem.problem_id, hash((problem.test_code, problem.checker, attached)))
         outcome, reason = Outcome.PROBLEM_ERROR, self._at_fault.get(tests, "")
         for attempt in range(0 if reason else ATTEMPTS):
             try:
@@ -180,10 +209,12 @@ class Verifier:
         self, sample: dict[str, Any], problem: Problem, toolchain: str, judgement: Judgement
     ) -> dict[str, Any]:
         reward = rewards.reward(judgement.outcome, judgement.warnings, judgement.ran)
+        reward = reward if judgement.compiled else rewards.NO_PROGRAM
         fields = {name: getattr(judgement, name) for name in _JUDGED} | {
             "sample_id": sample["sample_id"],
             "problem_id": problem.problem_id,
-            "reward": reward if judgement.compiled else rewards.NO_PROGRAM,
+            "reward": reward if judgement.reward is None else judgement.reward,
+            "custom_reward": judgement.reward is not None,
             "diagnostics": _clip(judgement.diagnostics),
             "toolchain": toolchain,
             "sandbox_tier": self.sandbox.tier,
@@ -204,41 +235,82 @@ class Verifier:
         return toolchain, judgement
 
     def _run(self, answer: Extracted, problem: Problem) -> tuple[str, Judgement]:
-        if problem.prelude:
-            code = joined([problem.prelude, answer.code], answer.language or "")
-            answer = replace(answer, code=code)
+        answer = replace(answer, code=_with_prelude(answer.code, problem, answer.language))
+        if problem.project or problem.database or problem.environment:
+            [problem] = pinned([problem])  # only problems that were made in Python lack snapshots
+        place = self._workplace(problem)
+        sandbox = place.sandbox
         if self.own:
-            run = partial(self.own.judge, answer.code, problem, self.sandbox, self.settings)
-            whole = problem.model_dump()  # a custom verifier may use any field
-            return self.own.name, self._cached(answer.code, [self.own.name], whole, run)
+            run = partial(self.own.judge, answer.code, problem, sandbox, self.settings)
+            whole = problem.model_dump(mode="json")  # a custom verifier may use any field
+            return self.own.name, self._cached(answer.code, [self.own.name], whole, run, place)
+        if problem.judge == "project":
+            return self._run_project(answer.code, problem, place)
         toolchain = toolchains.select(self.settings.verifier, problem.language, answer.language)
         if toolchain is None:
             return "", Judgement(Outcome.NO_CODE, diagnostics="code in no known language")
         if toolchain.name == "gcc" and toolchain.language == "cpp":
             self._precompile()
-        name = toolchains.version(toolchain, self.sandbox.places)
+        toolchain = toolchains.configured(toolchain, self.settings.languages)
+        if place.environment:
+            toolchain = place.environment.toolchain(toolchain)
+        name = toolchains.version(toolchain, sandbox.places)
         judged_by = [name, *toolchain.compile, *toolchain.run]
         if answer.tag == PLAIN_BUILD:
             judged_by.append(answer.tag)
         if problem.judge in CODE_JUDGES:
             judged_by += [_pytest_version(), given_helpers(problem)]
-        run = partial(judge, answer, toolchain, problem, self.sandbox, self.settings)
+        run = partial(judge, answer, toolchain, problem, sandbox, self.settings)
+        if problem.judge == "sql":
+            run = partial(judge_sql, answer.code, problem, sandbox, self.settings)
         fields = problem.model_dump(include=JUDGED_BY)
-        return name, self._cached(answer.code, judged_by, fields, run)
+        return name, self._cached(answer.code, judged_by, fields, run, place)
+
+    def _run_project(self, code: str, problem: Problem, place: Workplace) -> tuple[str, Judgement]:
+        project = Project(problem, place)
+        reference = problem.reference.get(problem.language or "")
+        fields = problem.model_dump(include={*JUDGED_BY, "prelude"})
+
+        def baseline(solution: str) -> Expected:
+            """The actors of a machine share it through the cache, as the text of a judgement."""
+            key = self._key(solution, [project.version, "baseline"], fields, place)
+            if key not in self._baselines:
+                known = self.cache.get(key) if self.cache else None
+                if known is None:
+                    tests = project.baseline(_with_prelude(solution, problem, problem.language))
+                    known = Judgement(Outcome.PASSED, diagnostics=json.dumps(tests))
+                    if self.cache:
+                        self.cache.put(key, known)
+                self._baselines[key] = json.loads(known.diagnostics)
+            return self._baselines[key]
+
+        def run() -> Judgement:
+            return project.judge(code, baseline(reference) if reference else None)
+
+        judged_by = [project.version, reference or ""]
+        return project.version, self._cached(code, judged_by, fields, run, place)
+
+    def _key(self, code: str, judged_by: list[str], problem: dict[str, Any], at: Workplace) -> str:
+        return content_key(
+            code.encode(errors="replace").decode(),
+            [*judged_by, at.environment.folder.name if at.environment else ""],
+            problem,
+            self.settings.model_dump(exclude={*FLEET, "cache", "raw", "verifier", "environment"}),
+            self.sandbox.tier,
+        )
 
     def _cached(
-        self, code: str, judged_by: list[str], problem: dict[str, Any], run: Callable[[], Judgement]
+        self,
+        code: str,
+        judged_by: list[str],
+        problem: dict[str, Any],
+        run: Callable[[], Judgement],
+        place: Workplace,
     ) -> Judgement:
         """The cached judgement of the same answer by the same judge, else that of `run`."""
         if self.cache is None:
             return run()
-        key = content_key(
-            code.encode(errors="replace").decode(),
-            judged_by,
-            problem,
-            self.settings.model_dump(exclude={*FLEET, "cache", "raw", "verifier"}),
-            self.sandbox.tier,
-        )
+        key = self._key(code, judged_by, problem, place)
         judgement = self.cache.get(key)
         if judgement is None:
             judgement = run()
@@ -250,6 +322,10 @@ class Verifier:
 
 _MISSING = re.compile(r"No module named|No such file or directory|Cannot find module")
 """A package or header that may be installed by the next time."""
+
+
+def _with_prelude(code: str, problem: Problem, language: str | None) -> str:
+    return joined([problem.prelude, code], language or "") if problem.prelude else code
 
 
 @cache

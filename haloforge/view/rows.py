@@ -19,7 +19,7 @@ from haloforge.view.columns import NOT_KEPT
 from haloforge.view.index import Index, Place, Table
 from haloforge.view.sources import Source
 
-_NULLABLE = ("logprob_sum", "raw_outcome", "parent", "program_hash", "trivial")
+_NULLABLE = ("logprob_sum", "raw_outcome", "parent", "program_hash", "trivial", "custom_reward")
 _T = TypeVar("_T")
 
 

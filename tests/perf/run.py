@@ -20,6 +20,7 @@ BARS = {
     "verify_answers_vs_naive": 1.5,
     "verify_python_vs_cold": 2.0,
     "verify_two_actors": 1.8,
+    "sql_verdicts": 1.0,
     "train_vs_trl_packed": 1.0,
     "train_vs_trl_default": 1.5,
     "train_vs_bare": 0.85,

@@ -15,9 +15,11 @@ from haloforge.data.adapters.synthetic_1 import SYNTHETIC_1
 from haloforge.tasks.forms.adapter import Adapted, Adapter, LeftOut
 from haloforge.tasks.forms.answers import CHAT, INSTRUCTIONS
 from haloforge.tasks.forms.problem import PROBLEMS, VERL
+from haloforge.tasks.forms.text_to_sql import BIRD, SPIDER
 
 ADAPTERS: dict[str, Adapter[Any]] = {
     "apps": APPS,
+    "bird": BIRD,
     "chat": CHAT,
     "code_contests": CODE_CONTESTS,
     "codeforces": CODEFORCES_PROBLEMS,
@@ -30,6 +32,7 @@ ADAPTERS: dict[str, Adapter[Any]] = {
     "livecodebench": LIVECODEBENCH,
     "mbpp": MBPP,
     "problem": PROBLEMS,
+    "spider": SPIDER,
     "synthetic_1": SYNTHETIC_1,
     "verl": VERL,
 }

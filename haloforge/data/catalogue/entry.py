@@ -78,7 +78,7 @@ class Entry(BaseModel, extra="forbid", frozen=True):
     licence: str
     languages: list[str]
     uses: list[Use] = Field(min_length=1)
-    tests: Literal["stdio", "function", "program", "pytest"] | None = None
+    tests: Literal["stdio", "function", "program", "pytest", "project", "sql"] | None = None
     test_set: bool = False
     about: str | None = None
     adapter: str

@@ -23,6 +23,7 @@ from haloforge.schema import Message
 from haloforge.store.outputs import Outputs
 from haloforge.store.run import identity_of, open_run, stored_identity
 from haloforge.tasks.problems import parse_problem
+from haloforge.verify.environment import record_of
 from haloforge.verify.references import reference_settings
 
 
@@ -126,7 +127,9 @@ def plan(
     """Raises InputError for invalid arguments, and for an `output` of another origin."""
     server = find_backend(backend, model or (None if fresh else _begun_with(output, backend)))
     settings = settings.model_copy(update={"generate": server.completed(settings.generate)})
-    planned = Plan(find_topic(topic), server, settings, output, count or server.count, purpose)
+    snapshot = settings.verify.environment_of()
+    chosen = find_topic(topic).using(record_of(snapshot).crates if snapshot else ())
+    planned = Plan(chosen, server, settings, output, count or server.count, purpose)
     planned.outputs(fresh)
     return planned
 

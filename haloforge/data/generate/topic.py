@@ -1,15 +1,17 @@
 """The topics of generated problems: YAML files in `topics/`, or a user's own."""
 
+from collections.abc import Collection
 from functools import cache
 from importlib.resources import files
 from pathlib import Path
-from typing import Annotated, Literal
+from typing import Annotated, Any, Literal
 
 import pyarrow as pa
 import pyarrow.compute as pc
-from pydantic import BaseModel, Field, field_validator, model_validator
+from pydantic import BaseModel, Field, ValidationError, field_validator, model_validator
 
 from haloforge.errors import InputError
+from haloforge.files.jsonl import first_fault
 from haloforge.files.specs import OWN, read_spec, yaml_text
 from haloforge.languages import LANGUAGES
 from haloforge.schema import CODE_JUDGES, digest
@@ -55,7 +57,8 @@ class Topic(BaseModel, extra="forbid", frozen=True):
     Requests cycle through `categories` and `levels`, each with one of the `themes` for its story.
     `rules`, `required` and `forbidden` are part of the prompt; the last two are also checked in the
     solution's code, without comments. `tests` is the least number of tests, or of asserts.
-    `answer_tokens` is the typical length of an answer, for the cost estimate.
+    `answer_tokens` is the typical length of an answer, for the cost estimate. `with_crates` has,
+    by the name of a Rust crate, the fields that replace these if the environment has that crate.
     """
 
     name: str = Field(pattern="^[a-z0-9_]+$")
@@ -70,6 +73,7 @@ class Topic(BaseModel, extra="forbid", frozen=True):
     forbidden: list[Rule] = []
     tests: int = Field(4, ge=1)
     answer_tokens: int = Field(1500, ge=1)
+    with_crates: dict[str, dict[str, Any]] = {}
 
     @model_validator(mode="after")
     def _judged_in(self) -> "Topic":
@@ -84,7 +88,17 @@ class Topic(BaseModel, extra="forbid", frozen=True):
     @property
     def digest(self) -> str:
         """Of all fields that decide the requests and which answers are kept."""
-        return digest(self.model_dump_json(exclude={"answer_tokens"}))
+        return digest(self.model_dump_json(exclude={"answer_tokens", "with_crates"}))
+
+    def using(self, crates: Collection[str]) -> "Topic":
+        """The topic for an environment with these crates. Raises InputError."""
+        fields = self.model_dump(exclude={"with_crates"})
+        for crate in filter(crates.__contains__, self.with_crates):
+            fields |= self.with_crates[crate]
+        try:
+            return Topic.model_validate(fields)
+        except ValidationError as error:
+            raise InputError(f"topic {self.name}, 'with_crates': {first_fault(error)}") from None
 
     def required_in(self, category: str) -> list[Rule]:
         return [*self.required, *self.categories[category].required]

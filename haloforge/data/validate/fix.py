@@ -15,6 +15,7 @@ from haloforge.data.written import ended
 from haloforge.errors import InputError
 from haloforge.files.jsonl import whole, write_lines
 from haloforge.store.outputs import Outputs, never, sidecar_path
+from haloforge.tasks.attached import folder_of, moved_line
 
 
 def rejected_path(output: Path) -> Path:
@@ -84,7 +85,7 @@ def write_apart(
     if isinstance(output, Path):
         output = described([output, rejected_path(output)], origin_of(files), "overlap")
     with output.making() as paths:
-        left_out = _write(paths, files, blocks, found)
+        left_out = _write(paths, output.paths[0].absolute().parent, files, blocks, found)
         fields = {**come_from, "filters": filters, "seed": None, "read": len(found)}
         kept = len(found) - left_out.total()
         write_sidecar(paths[0], **fields, left_out=dict(left_out), rows=kept)
@@ -92,7 +93,11 @@ def write_apart(
 
 
 def _write(
-    paths: Sequence[Path], files: Sequence[str], blocks: Iterable[pa.Table], results: Results
+    paths: Sequence[Path],
+    folder: Path,
+    files: Sequence[str],
+    blocks: Iterable[pa.Table],
+    results: Results,
 ) -> Counter[str]:
     """Returns how many rows are bad, by the first fault of each."""
     left_out = Counter[str]()
@@ -103,9 +108,10 @@ def _write(
             flags = results.bad[written : written + len(lines)]
             if len(flags) < len(lines):
                 break
-            for line, is_bad in zip(map(ended, lines), flags, strict=True):
+            places = block["place"].to_pylist()
+            for place, line, is_bad in zip(places, map(ended, lines), flags, strict=True):
                 if not is_bad:
-                    good.write(line)
+                    good.write(ended(moved_line(line, folder_of(place), folder)))
                     continue
                 row, faults = next(faulty_rows)
                 file, number = results.place(row)

@@ -9,8 +9,10 @@ from haloforge.files.rows import Row
 from haloforge.schema import Message, Problem, asked_turns, digest
 from haloforge.tasks.answered import conversation, reference_conversations
 from haloforge.tasks.asking import DEFAULT_LANGUAGE, in_language, with_language_told
+from haloforge.tasks.attached import COMMON_WORDS, foreign_columns
 from haloforge.tasks.columns import OWN_ID, REWARDS, may_hold_tests, refuse_misspelt
 from haloforge.tasks.conversations import TOOL, as_pair, is_pair, own_form, unread_columns
+from haloforge.tasks.forms import text_to_sql
 from haloforge.tasks.forms.adapter import Adapted, LeftOut
 from haloforge.tasks.forms.answers import (
     InstructionOptions,
@@ -49,7 +51,7 @@ def problem_in(row: dict[str, Any], place: str, ignored: set[str] | None = None)
     except InputError:
         pass
     else:
-        ignored |= row.keys() - _READ - {"system_prompt"}
+        ignored |= row.keys() - _READ - {"system_prompt"} | foreign_columns(row)
         return problem
     adapted = adapt_own(Row(row, place), None, answered=False)
     if isinstance(adapted.problem, LeftOut):
@@ -95,7 +97,7 @@ def problem_fields(row: Row) -> Row:
             "these --map prompt=COLUMN --map input=input --map answer=output; the columns of a "
             "test are 'inputs' and 'outputs'"
         )
-    refuse_misspelt(unknown, Problem.model_fields, row.place)
+    refuse_misspelt(unknown, Problem.model_fields.keys() - COMMON_WORDS, row.place)
     if not has_tests and (
         tests := next((n for n in unknown if may_hold_tests(n) and row[n]), None)
     ):
@@ -112,6 +114,8 @@ def adapt_own(row: Row, language: str | None, answered: bool) -> Adapted:
 
     With `answered`, conversations without an answer are left out. Raises InputError.
     """
+    if text_to_sql.is_text_to_sql(row):
+        return text_to_sql.adapt(row, text_to_sql.DatabaseOptions())
     formed = Row(own_form(row, row.place), row.place)
     adapted = _adapt(formed, language, answered)
     if answered and adapted.conversation == _no_reference(adapted, language):
@@ -121,7 +125,10 @@ def adapt_own(row: Row, language: str | None, answered: bool) -> Adapted:
                     _adapt(Row(pair, row.place), language, True),
                     ignored=frozenset(unread_columns(row)),
                 )
-    return replace(adapted, ignored=adapted.ignored | unread_columns(row) - _READ - _OF_VERL)
+    return replace(
+        adapted,
+        ignored=adapted.ignored | unread_columns(row) - _READ - _OF_VERL | foreign_columns(row),
+    )
 
 
 def _no_reference(adapted: Adapted, language: str | None) -> LeftOut:

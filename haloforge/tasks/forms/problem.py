@@ -6,6 +6,7 @@ from typing import Any
 from haloforge.errors import InputError
 from haloforge.files.rows import Row, without_nulls
 from haloforge.schema import Message, Problem, digest
+from haloforge.tasks.attached import implied_judge
 from haloforge.tasks.conversations import REWARDS, read_turns
 from haloforge.tasks.forms.adapter import (
     Adapted,
@@ -45,14 +46,15 @@ def adapt_problem(row: Row, options: LanguageOptions) -> Adapted:
                 answer = conversation_of(Row(fields, row.place))
     if options.language:
         fields.setdefault("language", options.language)
-    if "reference" in fields:
+    if "reference" in fields and implied_judge(fields) not in ("project", "sql"):
         fields["reference"] = _reference(row, fields)
     if "problem_id" not in fields and isinstance(asked := fields.get("prompt"), str):
         fields.setdefault("group", digest(asked.strip(), None))  # that of the same row as SFT's
     problem = showing_problem(fields, row.place)
     code = problem.reference.get(problem.language or "")
     if answer is None and code and problem.prefix is None:
-        solution = {"role": "assistant", "content": fenced(code, problem.language)}
+        whole = code if len(problem.solution_files) > 1 else fenced(code, problem.language)
+        solution = {"role": "assistant", "content": whole}
         answer = [*problem.turns(), solution]
     return Adapted(
         problem.model_dump(exclude_defaults=True),

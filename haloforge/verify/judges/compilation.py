@@ -9,11 +9,15 @@ from haloforge.verify.extract import PLAIN_BUILD, Extracted
 from haloforge.verify.headers import with_header_first, with_own_lines
 from haloforge.verify.judges.judgement import Judgement, is_lasting, last_words
 from haloforge.verify.likeness import program_likeness
-from haloforge.verify.limits import BoxLimits, compile_limits
+from haloforge.verify.limits import MIB, BoxLimits, compile_limits
+from haloforge.verify.process import RunResult
 from haloforge.verify.rewards import silences_warnings
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.toolchains import Toolchain
+from haloforge.verify.trees import built_files, packed
+
+_NOT_COMPILED = RunResult(0, None, False, False, stdout=b"", stderr=b"", wall_ms=0.0)
 
 
 @dataclass(frozen=True)
@@ -61,13 +65,25 @@ def compile_answer(
             command[-1] = command[-1].replace(STANDARD, f"-std=gnu++{year}")
     if answer.tag == PLAIN_BUILD:
         command[-1] = command[-1].replace(OPTIMISED, "")
-    if function_alone and program_likeness(code, toolchain.language) < 2:
+    if (
+        function_alone
+        and not toolchain.from_file
+        and program_likeness(code, toolchain.language) < 2
+    ):
         command[-1] = command[-1].replace(*toolchain.without_main)
     source = code.encode(errors="replace")
+    beside = {name: text.encode() for name, text in toolchain.files}
+    files, limits = {**beside, toolchain.source: source}, compile_limits(settings)
     with sandbox.compiling:
-        result = sandbox.run(
-            command, {toolchain.source: source}, b"", compile_limits(settings), toolchain.executable
-        )
+        result = _NOT_COMPILED
+        if command:
+            executable = toolchain.tools[0] if toolchain.from_file else toolchain.executable
+            result = sandbox.run(command, files, b"", limits, executable)
+        if result.clean and toolchain.check:
+            written = {**files, toolchain.source: answer.code.encode(errors="replace")}
+            checked = sandbox.run(toolchain.check, written, b"", limits, toolchain.check[0])
+            if not checked.clean:
+                result = replace(checked, stderr=checked.stdout + checked.stderr)
     diagnostics = result.stderr.decode(errors="replace")
     if code is not answer.code:
         diagnostics = with_own_lines(diagnostics, answer.code)
@@ -80,6 +96,9 @@ def compile_answer(
     elif not result.clean and not diagnostics:
         diagnostics = last_words(result)
     program = (source if toolchain.interpreted else result.stdout) if result.clean else None
+    if toolchain.from_file and program is not None:
+        tree = built_files(program, limits.file_mb * MIB) if command else {**files}
+        program = None if tree is None else packed(tree)
     warnings = toolchain.warned(result) or silences_warnings(answer.code, toolchain.language)
     return Compilation(program, warnings, diagnostics, result.wall_ms, is_lasting(result))
 
@@ -87,6 +106,9 @@ def compile_answer(
 def run_command(toolchain: Toolchain, limits: BoxLimits) -> tuple[list[str], BoxLimits]:
     """The command that runs a program, and `limits` plus the memory of the language's runtime."""
     command = [part.replace("MEMORY_MB", str(limits.memory_mb)) for part in toolchain.run]
+    if toolchain.processes:
+        processes = min(limits.processes, toolchain.processes)
+        limits = replace(limits, single_process=False, processes=processes)
     return command, replace(limits, memory_mb=limits.memory_mb + toolchain.reserve_mb)
 
 

@@ -36,6 +36,8 @@ class Judgement:
     run_ms: float = 0.0
     lasting: bool = True
     """Whether another run would give the same: no deadline was near, no failure of the machine."""
+    reward: float | None = None
+    """A custom verifier's own reward. None derives it from the outcome."""
 
 
 def is_lasting(result: RunResult, wall_s: float = math.inf) -> bool:

@@ -1,10 +1,19 @@
 """The table of attacks in docs/sandbox.md is that of the suites."""
 
 from tests.support.attacking import Row
-from tests.support.attacks import compiling, functions, grading, host, objects, resources, warnings
+from tests.support.attacks import (
+    compiling,
+    functions,
+    grading,
+    host,
+    objects,
+    projects,
+    resources,
+    warnings,
+)
 from tests.support.paths import ROOT
 
-SUITES = (host, resources, compiling, warnings, grading, functions, objects)
+SUITES = (host, resources, compiling, warnings, grading, functions, objects, projects)
 """Each has its rows as `TABLE`."""
 HEADER = Row("Kind", "Attack", "First line", "Second line")
 

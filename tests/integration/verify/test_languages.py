@@ -5,6 +5,7 @@ from typing import NamedTuple
 import pytest
 
 from haloforge.console.sanitize import telling_line
+from haloforge.languages import LANGUAGES
 from haloforge.schema import Outcome, Problem, Test
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.toolchains import toolchains, version
@@ -55,6 +56,7 @@ JAVA = (
     "  public static void main(String[] args) {{ {} }}\n}}\n"
 )
 JAVA_READ = "Scanner in = new Scanner(System.in); int a = in.nextInt(), b = in.nextInt();"
+CSHARP = "using System;\nusing System.Linq;\nclass P {{ static void Main() {{ {} }} }}\n"
 PROGRAMS = {
     "c": C_FAMILY,
     "cpp": C_FAMILY,
@@ -116,9 +118,51 @@ PROGRAMS = {
             f"{JAVA_READ} List raw = new ArrayList(); raw.add(a); System.out.println(a + b);"
         ),
     ),
+    "typescript": Programs(
+        right='import * as fs from "fs";\nconst [a, b]: number[] = fs.readFileSync(0, "utf8")'
+        '.split(" ").map(Number);\nconsole.log(a + b);',
+        broken='const n: number = "one";',
+        fault="not assignable",
+        endless="for (;;) {}",
+        crash="throw new Error('no');",
+        greedy="const v = []; for (let i = 0; i < 4000; i++) v.push(Buffer.alloc(1 << 20, i));\n"
+        "console.log('kept', v.length);",
+        warned=None,
+    ),
+    "csharp": Programs(
+        right=CSHARP.format("Console.WriteLine(Console.ReadLine().Split().Sum(long.Parse));"),
+        broken=CSHARP.format("Undeclared();"),
+        fault="Undeclared",
+        endless=CSHARP.format("while (true) {}"),
+        crash=CSHARP.format('throw new Exception("no");'),
+        greedy=CSHARP.format(
+            "var v = Enumerable.Range(0, 1200).Select(i => new string('x', 1 << 19)).ToList();"
+            'Console.WriteLine("kept " + v.Count);'
+        ),
+        warned=None,
+    ),
+    "lua": Programs(
+        right='local a, b = io.read("n", "n")\nprint(a + b)',
+        broken="function (",
+        fault="expected",
+        endless="while true do end",
+        crash='error("no")',
+        greedy='local t = {} for i = 1, 1200 do t[i] = ("x"):rep(1 << 20) .. i end print("kept")',
+        warned=None,
+    ),
+    "bash": Programs(
+        right="tr ' ' '\\n' | awk '{ s += $1 } END { print s }'",
+        broken="if then",
+        fault="syntax error",
+        endless="while :; do :; done",
+        crash="exit 1",
+        greedy="head -c 1200M /dev/zero | tail -n 1 | wc -c && echo kept",
+        warned=None,
+    ),
 }
-RUNNING = [row for row in toolchains() if row.run]
-WARNING = [row for row in toolchains() if PROGRAMS[row.language].warned]
+COMPILERS = [row for row in toolchains() if row.language != "sql"]  # which has a judge of its own
+RUNNING = [row for row in COMPILERS if row.run]
+WARNING = [row for row in COMPILERS if PROGRAMS[row.language].warned]
 
 
 def name(row):
@@ -127,10 +171,14 @@ def name(row):
 
 def judge(row, code, box, wall_s=5):
     settings = VerifySettings(verifier=installed(row).name, run_wall_s=wall_s, cache=False)
-    return verdict(box, row.language, code, ADD, settings)
+    found = verdict(box, row.language, code, ADD, settings)
+    if row.language == "csharp" and not box.guards.namespaces:
+        assert found["outcome"] == Outcome.INFRA_ERROR and "needs a /proc" in found["diagnostics"]
+        pytest.skip("this tier refuses Mono")
+    return found
 
 
-@pytest.mark.parametrize("row", toolchains(), ids=name)
+@pytest.mark.parametrize("row", COMPILERS, ids=name)
 def test_a_right_program_passes(row, box):
     found = judge(row, PROGRAMS[row.language].right, box)
     wanted = Outcome.PASSED if row.run else Outcome.COMPILED
@@ -138,7 +186,7 @@ def test_a_right_program_passes(row, box):
     assert found["toolchain"].startswith(f"{row.name} ")
 
 
-@pytest.mark.parametrize("row", toolchains(), ids=name)
+@pytest.mark.parametrize("row", COMPILERS, ids=name)
 def test_a_broken_program_does_not_compile(row, box):
     found = judge(row, PROGRAMS[row.language].broken, box)
     assert found["outcome"] == Outcome.COMPILE_ERROR
@@ -159,6 +207,12 @@ def test_a_bad_program_ends_as_it_should(row, which, outcomes, box):
     found = judge(row, getattr(PROGRAMS[row.language], which), box, wall_s)
     assert found["outcome"] in outcomes, found["diagnostics"]
     assert "kept" not in found["diagnostics"]  # a wrong answer would be quoted there
+
+
+@pytest.mark.parametrize("row", RUNNING, ids=name)
+def test_a_wrong_output_is_a_wrong_answer(row, box):
+    found = judge(row, LANGUAGES[row.language].prints_42, box)
+    assert (found["outcome"], found["tests_passed"]) == (Outcome.WRONG_ANSWER, 1)
 
 
 @pytest.mark.parametrize("row", WARNING, ids=name)

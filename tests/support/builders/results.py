@@ -44,6 +44,7 @@ def judged(problem, index, outcome, text=READS, end="stop", raw=None, toolchain=
         "raw_outcome": raw,
         "program_hash": None,
         "trivial": None,
+        "custom_reward": None,
     }
     return Judged({**identity, **drawn, **told}, {**identity, **verdict})
 

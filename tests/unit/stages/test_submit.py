@@ -197,6 +197,7 @@ def test_each_setting_and_option_that_is_a_text_is_known_to_be_read_or_not():
         "system",
         "train.checkpoints",
         "train.lora.target_modules",
+        "verify.environment",
         "verify.path",
         "verify.python",
         "verify.resource",

@@ -196,3 +196,5 @@ RaftSettings.problems_per_cycle: null
 RaftSettings.steps_per_cycle: 1
 RaftSettings.eval_every: 1
 RaftSettings.keep_adapters: null
+VerifySettings.languages: []
+VerifySettings.environment: null

@@ -1,4 +1,4 @@
-# Programs are compiled by rustc alone, so there is no tokio: an executor is written or threads do.
+# Programs use only the standard library, unless verify.environment has tokio (see the end).
 name: rust_async
 about: concurrent and asynchronous Rust with nothing but the standard library
 language: rust
@@ -36,3 +36,26 @@ forbidden:
   - {pattern: '\bsleep\b', says: nothing sleeps}
   - {pattern: '\b(todo|unimplemented)!', says: nothing is left to do}
 answer_tokens: 2000
+with_crates:
+  tokio:
+    about: asynchronous Rust with tokio 1 and the standard library
+    categories:
+      tasks:
+        about: tasks that are started with tokio::spawn or a JoinSet, and awaited
+        required: [{pattern: '\bspawn\b', says: tasks are spawned}]
+      channels:
+        about: tasks that hand work on by the channels of tokio::sync
+        required: [{pattern: '\b(mpsc|oneshot|broadcast|watch)\b', says: a channel is used}]
+      shared_state:
+        about: state that tasks share, by Arc with the Mutex, RwLock or Semaphore of tokio::sync
+        required: [{pattern: '\b(Mutex|RwLock|Semaphore)\b', says: a lock or a semaphore is used}]
+      combinators:
+        about: futures that are combined by join!, try_join! or a biased select!
+        required: [{pattern: '\b(join|try_join|select)!', says: futures are combined by a macro}]
+    required: [{pattern: '\btokio\s*::', says: tokio is used}]
+    forbidden:
+      - {pattern: '\bunsafe\b', says: no unsafe code}
+      - {pattern: '\b(async_std|futures|smol|rayon|crossbeam)\s*::', says: no crate but tokio}
+      - {pattern: '\b(net|process)\s*::', says: no network and no other process}
+      - {pattern: '\bsleep\b', says: nothing sleeps}
+      - {pattern: '\b(todo|unimplemented)!', says: nothing is left to do}

@@ -1,0 +1,66 @@
+"""`halo-forge env`."""
+
+from pathlib import Path
+
+import click
+
+from haloforge.cli.options import config_option, set_option, settings_of
+from haloforge.console.output import json_option, show, to_stderr
+
+
+@click.group("env")
+def env_group() -> None:
+    """Prepare the libraries that judged programs may use."""
+
+
+@env_group.command("prepare")
+@click.argument("name")
+@click.argument("manifests", nargs=-1, required=True, type=click.Path(path_type=Path))
+@click.option(
+    "--crates",
+    type=click.Path(exists=True, file_okay=False, path_type=Path),
+    help="A folder of unpacked crates to use instead of crates.io, such as that of `cargo vendor` "
+    "or Debian's /usr/share/cargo/registry.",
+)
+@config_option
+@set_option
+@json_option
+def prepare(
+    name: str,
+    manifests: tuple[Path, ...],
+    crates: Path | None,
+    config: Path | None,
+    assignments: tuple[str, ...],
+    as_json: bool,
+) -> None:
+    """Installs and builds libraries once, as a read-only environment called NAME.
+
+    Each manifest is a requirements.txt, a Cargo.toml, a package.json, a jar file, a folder of jar
+    files, or a folder that C and C++ compilers search for headers. Programs get the libraries with
+    `--set verify.environment=NAME`, or if their problem has the field `environment`.
+
+    \b
+    Example:
+        halo-forge env prepare data-science requirements.txt
+    """
+    from haloforge.stages.environments import prepare_environment
+
+    places = settings_of(config, assignments, None).verify.places()
+    folder = prepare_environment(name, manifests, places, to_stderr, crates)
+    tree = {"name": name, "digest": folder.name, "folder": folder}
+    show(as_json, lambda: tree, lambda: f"{name} {folder.name}")
+
+
+@env_group.command("list")
+@json_option
+def list_environments(as_json: bool) -> None:
+    """Lists this machine's environments, with their digests and manifests."""
+    from haloforge.verify.environment import record_of
+    from haloforge.verify.snapshots import environments
+
+    rows, lines = [], []
+    for name, folder in environments().items():
+        record = record_of(str(folder))
+        rows.append({"name": name, "digest": folder.name, "folder": folder, **record.model_dump()})
+        lines.append(f"{name} {folder.name} {', '.join(record.manifests)}")
+    show(as_json, lambda: {"environments": rows}, lambda: "\n".join(lines) or "none is prepared")

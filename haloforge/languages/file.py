@@ -1,0 +1,145 @@
+"""A language that a short YAML file describes, or such a file's additions to a known language."""
+
+import re
+from pathlib import PurePosixPath
+from typing import Annotated, Any
+
+from pydantic import BaseModel, ConfigDict, Field, StringConstraints, model_validator
+
+from haloforge.languages.language import QUOTES, Compiler, Language, hides
+
+MAX_PROCESSES = 64
+_Word = Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9_+#.-]*$")]
+_FileName = Annotated[str, StringConstraints(pattern=r"^\w[\w.+-]*$")]
+_Command = Annotated[tuple[str, ...], Field(min_length=1)]
+_NEVER = "(?!)"
+_ADDITIONS = {"extends", "flags", "check", "files"}
+# The whole folder goes on to the run, since the file does not say what the compiler writes.
+_BUILD = ("/bin/sh", "-c", '"$@" >&2 && tar -cf - .', "compile")
+
+
+class LanguageFile(BaseModel):
+    """The content of a language file. Commands are lists of words and run in the source's folder.
+
+    A new language needs `name`, `fence`, `source` and `run`. A file with `extends` changes a known
+    language instead, and can have only `flags`, `check` and `files`.
+    """
+
+    model_config = ConfigDict(extra="forbid", frozen=True, coerce_numbers_to_str=True)
+
+    name: str | None = None
+    """The language's name in prompts."""
+    fence: _Word | None = None
+    """Its tag on a code fence, and its name in problems and settings."""
+    source: _FileName | None = None
+    compile: _Command | None = None
+    """Builds the program or checks its syntax. All files that it writes are there for `run`."""
+    run: _Command | None = None
+    tags: tuple[_Word, ...] = ()
+    """Other spellings of the fence's tag."""
+    version: _Command | None = None
+    """Prints the version. By default the first program is called with `--version`."""
+    package: str = ""
+    """The Debian package that installs the toolchain, for error messages."""
+    comment: str | None = Field(None, min_length=1)
+    """The beginning of a comment that runs to the end of its line."""
+    warning: str = Field("warning: ", min_length=1)
+    """Marks a warning in the compiler's output."""
+    processes: int = Field(0, ge=0, le=MAX_PROCESSES)
+    """If not 0, programs may start others, with at most this many processes and threads."""
+    reserve_mb: int = Field(0, ge=0)
+    """Memory for the language's runtime, in addition to the program's limit."""
+    example: str = ""
+    """A program that prints 42, which `halo-forge doctor` runs."""
+    extends: _Word | None = None
+    flags: tuple[str, ...] = ()
+    """More options for the compiler."""
+    check: _Command | None = None
+    """A further check, such as a linter. If it fails, the program does not compile."""
+    files: dict[_FileName, str] = {}
+    """Files beside the source while it is compiled and checked, by name."""
+
+    @model_validator(mode="before")
+    @classmethod
+    def _words(cls, fields: Any) -> Any:
+        for name in ("compile", "run", "version", "check", "flags"):
+            if isinstance(fields, dict) and isinstance(text := fields.get(name), str):
+                raise ValueError(f"field '{name}': expected a list, such as {text.split()}")
+        return fields
+
+    @model_validator(mode="after")
+    def _complete(self) -> "LanguageFile":
+        given = self.model_dump(exclude_defaults=True)
+        if self.extends:
+            if others := sorted(given.keys() - _ADDITIONS - {"name"}):
+                raise ValueError(f"field '{others[0]}': a file with 'extends' cannot change it")
+            if not (self.flags or self.check):
+                raise ValueError("a file with 'extends' needs 'flags' or 'check'")
+            return self
+        for name in ("name", "fence", "source", "run"):
+            if not given.get(name):
+                raise ValueError(f"field '{name}' is missing")
+        if self.flags:
+            raise ValueError("field 'flags' needs 'extends'; add them to 'compile'")
+        if not self.programs:
+            raise ValueError("field 'run': without 'compile' it must begin with an interpreter")
+        return self
+
+    def __hash__(self) -> int:
+        return hash(self.model_dump_json())
+
+    @property
+    def programs(self) -> tuple[str, ...]:
+        """The installed programs that its commands start."""
+        commands = (self.version, self.compile, self.run, self.check)
+        first = (command[0] for command in commands if command)
+        return tuple(dict.fromkeys(word for word in first if not _is_built(word)))
+
+    def language(self, by_tag: bool = True) -> Language:
+        """The new language. With `by_tag`, its blocks also answer problems that name none."""
+        assert self.name and self.fence and self.source and self.run
+        comment = f"{re.escape(self.comment)}[^\n]*" if self.comment else _NEVER
+        compiler = Compiler(
+            name=self.fence,
+            package=self.package,
+            version=self.version or (self.programs[0], "--version"),
+            compile=(*_BUILD, *self.compile) if self.compile else (),
+            run=self.run,
+            warning=self.warning.encode(),
+            reserve_mb=self.reserve_mb,
+            executable="" if _is_built(self.run[0]) else self.run[0],
+            tools=self.programs,
+            check=self.check or (),
+            files=tuple(self.files.items()),
+            processes=self.processes,
+            from_file=True,
+        )
+        return Language(
+            name=self.name,
+            fence=self.fence,
+            tags=frozenset({self.fence, *self.tags}),
+            source=self.source,
+            compilers=(compiler,),
+            prints_42=self.example,
+            **without_patterns(comment, by_tag),
+        )
+
+
+def without_patterns(comment: str, by_tag: bool) -> dict[str, Any]:
+    """The fields of a `Language` of whose syntax only the pattern of a `comment` is known. Two of
+    its programs are equal if they differ only in empty lines and in lines of comments."""
+    return {
+        "program": (re.compile(_NEVER),),
+        "part": re.compile(_NEVER),
+        "code_line": re.compile(_NEVER),
+        "braces": False,
+        "hidden": hides(_NEVER, QUOTES, comment),
+        "tokens": re.compile(rf"(?P<gap>(?:\n[ \t]*+(?:{comment})?)++)"),
+        "recognised": False,
+        "by_tag": by_tag,
+    }
+
+
+def _is_built(program: str) -> bool:
+    """Whether a command's first word is a file in the sandbox's folder, such as `./main`."""
+    return "/" in program and not PurePosixPath(program).is_absolute()

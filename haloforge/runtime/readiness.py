@@ -1,0 +1,76 @@
+"""Checks before sampling that every verifier node can judge problems with files or libraries."""
+
+from collections.abc import Iterable, Sequence
+
+import ray
+from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
+
+from haloforge.errors import InfraError, InputError
+from haloforge.languages import LANGUAGES
+from haloforge.rollout.pool import call
+from haloforge.runtime.each_node import alive_nodes
+from haloforge.runtime.session import Session
+from haloforge.schema import Outcome, Problem
+from haloforge.verify.references import reference_samples
+from haloforge.verify.settings import VerifySettings
+from haloforge.verify.sql.databases import is_script
+from haloforge.verify.verifier import Verifier
+
+REFERENCES = 16
+"""How many references are judged first. Any other that fails gives `problem_error` later."""
+_WITH_FILES = ("project", "sql")
+
+
+def check_judges(session: Session, problems: Sequence[Problem]) -> None:
+    """Gives each node that verifies the projects, databases and environments of `problems`, and
+    judges some references on one. Raises InputError or ResourceError for what does not work."""
+    settings, kinds = session.settings.verify, one_of_each_kind(problems)
+    languages = {problem.language or "": problem for problem in problems}
+    from_files = any(name in LANGUAGES and not LANGUAGES[name].recognised for name in languages)
+    if settings.own() or not (kinds or from_files or settings.environment or settings.languages):
+        return
+    _ = session.fleet  # waits for nodes that may still come
+    solved = [each for each in problems if each.judge in _WITH_FILES and each.reference]
+    by_id = {each.problem_id: each for each in (*one_of_each_kind(solved), *solved[:REFERENCES])}
+    references = [*by_id.values()][:REFERENCES]
+    session.report.detail("checking the verifiers' toolchains, libraries and references ...")
+    task = ray.remote(num_cpus=0, name="check the verifier")(_check_node)
+    nodes = [node for node in alive_nodes() if node["Resources"].get(settings.resource or "CPU")]
+    checks = [
+        task.options(
+            scheduling_strategy=NodeAffinitySchedulingStrategy(node["NodeID"], soft=True)
+        ).remote(settings, [*kinds, *languages.values()], [] if index else references)
+        for index, node in enumerate(nodes)
+    ]
+    call(checks, "the check of the verifiers stopped")
+
+
+def one_of_each_kind(problems: Iterable[Problem]) -> list[Problem]:
+    """One problem for each project, database file, environment and test runner."""
+    kinds: dict[tuple[object, ...], Problem] = {}
+    for each in problems:
+        if each.judge in _WITH_FILES or each.environment:
+            file = each.database if each.database and not is_script(each.database) else None
+            kinds.setdefault((each.project, file, each.environment, *each.test_command[:1]), each)
+    return [*kinds.values()]
+
+
+def _check_node(settings: VerifySettings, kinds: list[Problem], references: list[Problem]) -> None:
+    verifier = Verifier(settings, {problem.problem_id: problem for problem in kinds})
+    for problem in (*kinds, *references):
+        verifier.check(problem)
+    variants, samples = reference_samples(references)
+    verifier.use(variants)
+    for sample in samples:
+        verdict = verifier.verify(sample)
+        name, reason = (
+            sample["problem_id"].rpartition("/")[0],
+            " ".join(verdict["diagnostics"].split()),
+        )
+        if verdict["outcome"] == Outcome.INFRA_ERROR:
+            raise InfraError(f"problem {name}: {reason}")
+        if verdict["outcome"] != Outcome.PASSED:
+            raise InputError(
+                f"problem {name}: {reason:.600}; `halo-forge verify --references` lists all such "
+                "problems, for raft.exclude and benchmark.exclude"
+            )

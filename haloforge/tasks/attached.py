@@ -1,0 +1,135 @@
+"""The fields of a row that attach files to its problem: a project, or a database."""
+
+import json
+import os
+import re
+import shlex
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from haloforge.errors import InputError
+from haloforge.schema import PROJECT_FIELDS
+from haloforge.verify.answer_files import as_completion
+from haloforge.verify.snapshots import is_snapshot
+from haloforge.verify.sql.databases import is_script, schema_of
+
+COMMON_WORDS = frozenset({"project", "files", "placeholder", "database", "environment", "metadata"})
+"""Fields whose names are also those of unrelated columns in data sets."""
+_SOURCE = re.compile(r"(.*), (?:line|row) \d+")
+_LANGUAGES = {".py": "python", ".rs": "rust", ".go": "go", ".java": "java", ".ts": "typescript"}
+_LANGUAGES |= dict.fromkeys((".js", ".mjs", ".cjs"), "javascript")
+_FILES = "Answer with these files, each in a code block after a line with its path: "
+
+
+def implied_judge(row: Mapping[str, Any]) -> str | None:
+    """The judge that a row names, or `project` or `sql` if its fields are those of that judge."""
+    if row.get("judge"):
+        return str(row["judge"])
+    with_files = row.get("test_code") and isinstance(row.get("files"), dict) and row["files"]
+    if row.get("test_command") or row.get("solution_files") or with_files:
+        return "project"
+    tested = row.get("tests") or row.get("test_code")
+    is_sql = str(row.get("language") or "sql").lower() in ("sql", "sqlite")
+    return "sql" if row.get("database") and row.get("reference") and is_sql and not tested else None
+
+
+def foreign_columns(row: Mapping[str, Any]) -> set[str]:
+    """The columns with the name of a field that the row's judge does not read."""
+    own = {"project": {"project", "files", "placeholder"}, "sql": {"database"}}
+    names = (COMMON_WORDS - {"metadata"} - own.get(implied_judge(row) or "", set())) & row.keys()
+    return {name for name in names if name != "environment" or not isinstance(row[name], str)}
+
+
+def relative_field(row: Mapping[str, Any]) -> str | None:
+    """The field in which a row names its project or database by a relative path, if it does."""
+    name = {"project": "project", "sql": "database"}.get(implied_judge(row) or "")
+    path = row.get(name or "")
+    if not isinstance(path, str) or is_script(path) or is_snapshot(path):
+        return None
+    return None if Path(path).expanduser().is_absolute() else name
+
+
+def moved_line(line: str, source: Path, target: Path) -> str:
+    """A row of a file in the folder `source`, as a file in the folder `target` must have it to
+    name the same project or database."""
+    if source == target or not ('"project"' in line or '"database"' in line):
+        return line
+    row = json.loads(line)
+    if (name := relative_field(row)) is None:
+        return line
+    path = os.path.relpath((source / row[name]).resolve(), target.resolve())
+    return json.dumps({**row, name: path}, ensure_ascii=False)
+
+
+def folder_of(place: str) -> Path:
+    """The folder of the file that has the row at `place`, or the current one if it is in none."""
+    source = _SOURCE.fullmatch(place)
+    return Path(source[1]).absolute().parent if source and "://" not in place else Path.cwd()
+
+
+def with_attachments(row: dict[str, Any], place: str) -> dict[str, Any]:
+    """`row` with absolute paths, and with a prompt that shows a database's schema or asks for a
+    project's files. Raises InputError that names `place`."""
+    try:
+        if row.get("judge") == "sql" and isinstance(row.get("database"), str):
+            return _with_database(row, place)
+        return _with_project(row, place) if row.keys() & {*PROJECT_FIELDS} else row
+    except InputError as error:
+        raise InputError(f"{place}: {error}") from None
+
+
+def _with_database(row: dict[str, Any], place: str) -> dict[str, Any]:
+    database = row["database"] if is_script(row["database"]) else _located(row["database"], place)
+    schema = schema_of(database)
+    shown = f"The SQLite database has this schema:\n\n```sql\n{schema}\n```\n\n"
+    return _asking({**row, "database": database}, schema, before=shown)
+
+
+def _with_project(row: dict[str, Any], place: str) -> dict[str, Any]:
+    row = dict(row)
+    if isinstance(row.get("project"), str):
+        row["project"] = _located(row["project"], place)
+        source = _SOURCE.fullmatch(place)
+        if source and Path(source[1]).resolve().is_relative_to(Path(row["project"]).resolve()):
+            raise InputError(
+                "field 'project': that folder holds this file, so completions could read its "
+                "references; move the file out of it"
+            )
+    if isinstance(row.get("test_command"), str):
+        try:
+            row["test_command"] = shlex.split(row["test_command"])
+        except ValueError as error:
+            raise InputError(f"field 'test_command': {error}") from None
+    if isinstance(row.get("solution_files"), str):
+        row["solution_files"] = [row["solution_files"]]
+    paths = row.get("solution_files")
+    if not (paths and isinstance(paths, list) and all(isinstance(path, str) for path in paths)):
+        return row
+    language = row["language"] = row.get("language") or _LANGUAGES.get(Path(paths[0]).suffix)
+    if isinstance(reference := row.get("reference"), dict) and reference.keys() == set(paths):
+        reference = reference[paths[0]] if len(paths) == 1 else as_completion(reference, language)
+    if isinstance(reference, str) and language:
+        row["reference"] = {language: reference}
+    return row if len(paths) == 1 else _asking(row, _FILES, after=f"\n\n{_FILES}{', '.join(paths)}")
+
+
+def _located(path: str, place: str) -> str:
+    if "://" in path:
+        raise InputError(f"{path}: expected a path on this machine, not an address")
+    return path if is_snapshot(path) else str(folder_of(place) / Path(path).expanduser())
+
+
+def _asking(row: dict[str, Any], part: str, before: str = "", after: str = "") -> dict[str, Any]:
+    """`row` with more text around its question, unless the prompt has that `part` already."""
+    turns: Any = [{"content": row["prompt"]}] if "prompt" in row else row.get("messages")
+    try:
+        text, last = " ".join(turn["content"] for turn in turns), turns[-1]
+    except (LookupError, TypeError):  # it has a prefix, or the caller reports what is wrong
+        return row
+    if not text.strip() or " ".join(part.split()) in " ".join(text.split()):
+        return row
+    asked = f"{before}{last['content'].strip()}{after}"
+    if "prompt" in row:
+        return {**row, "prompt": asked}
+    return {**row, "messages": [*row["messages"][:-1], {**last, "content": asked}]}

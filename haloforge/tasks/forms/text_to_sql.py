@@ -1,0 +1,67 @@
+"""The rows of Spider (Yu et al. 2018) and BIRD (Li et al. 2023), as their archives have them.
+
+Each names its database by `db_id`, which is the file `DB_ID/DB_ID.sqlite` in a folder beside the
+rows. BIRD adds `evidence`, which its own prompts show too.
+"""
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from haloforge.errors import InputError
+from haloforge.files.rows import Row
+from haloforge.tasks.attached import folder_of
+from haloforge.tasks.forms.adapter import Adapted, Adapter, Options, shape, solved
+from haloforge.tasks.forms.fields import text
+from haloforge.tasks.parsing import parse_problem
+
+_QUERIES = ("query", "SQL")
+_FOLDERS = ("database", "test_database", "databases", "dev_databases", "train_databases", ".")
+
+
+class DatabaseOptions(Options):
+    """`databases` is the folder with a folder for each database, if it is not beside the rows."""
+
+    databases: str | None = None
+
+
+def is_text_to_sql(row: Mapping[str, Any]) -> bool:
+    return {"db_id", "question"} <= row.keys() and any(name in row for name in _QUERIES)
+
+
+def adapt(row: Row, options: DatabaseOptions) -> Adapted:
+    """The question on its database, with the gold query as reference and as answer."""
+    name, evidence = text(row, "db_id"), text(row, "evidence").strip()
+    query = (text(row, "query") or text(row, "SQL")).strip()
+    fields = {
+        "prompt": text(row, "question").strip() + (f"\n\nHint: {evidence}" if evidence else ""),
+        "judge": "sql",
+        "database": str(_database(name, row.place, options)),
+        "reference": {"sql": query},
+        "group": name,  # both benchmarks hold out whole databases
+        "difficulty": text(row, "difficulty") or None,
+    }
+    problem = parse_problem(fields, row.place)
+    answer = solved(problem.prompt or "", query, "sql")
+    return Adapted(problem.model_dump(exclude_defaults=True), answer)
+
+
+def _database(name: str, place: str, options: DatabaseOptions) -> Path:
+    folders = [options.databases] if options.databases else _FOLDERS
+    paths = [folder_of(place) / folder / name / f"{name}.sqlite" for folder in folders]
+    if found := next((path for path in paths if path.is_file()), None):
+        return found
+    raise InputError(
+        f"{place}: field 'db_id': there is no {name}/{name}.sqlite in {', '.join(folders)} beside "
+        "this file; unpack the benchmark's databases there"
+    )
+
+
+SPIDER = Adapter(
+    DatabaseOptions,
+    (shape("db_id question query", "query_toks query_toks_no_value question_toks sql"),),
+    adapt,
+)
+BIRD = Adapter(
+    DatabaseOptions, (shape("db_id question SQL", "evidence question_id difficulty"),), adapt
+)

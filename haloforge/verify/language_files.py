@@ -1,0 +1,69 @@
+"""Reads the language files that `verify.languages` names."""
+
+from pathlib import Path
+from typing import Any
+
+from pydantic import ValidationError
+
+from haloforge.errors import InputError
+from haloforge.files.jsonl import first_fault
+from haloforge.files.specs import read_spec, yaml_text
+from haloforge.languages import LANGUAGES, SHIPPED, register
+from haloforge.languages.file import LanguageFile
+from haloforge.verify.toolchains import AUTO, configured, language_of, select
+
+PATHS: dict[LanguageFile, str] = {}
+"""Where each file was read last, which a job that is submitted has to upload."""
+
+
+def read_languages(given: Any) -> tuple[LanguageFile, ...]:
+    """The language files at the `given` paths, or with the given fields, which this process knows
+    from now on. Raises InputError that names the file and the field."""
+    entries = given if isinstance(given, list | tuple) else [] if given is None else [given]
+    files: dict[LanguageFile, str] = {}
+    for entry in entries:
+        place = str(entry) if isinstance(entry, str | Path) else "verify.languages"
+        file = _read(entry, place)
+        if file.fence:
+            _check_tags(file, place)
+            if any(other.fence == file.fence and other != file for other in files):
+                raise InputError(f"{place}: field 'fence': another file defines '{file.fence}' too")
+        register(file)
+        files[file] = place
+        if isinstance(entry, str | Path):
+            PATHS[file] = place
+    for file, place in files.items():
+        if file.extends:
+            _check_extension(file, place)
+    return tuple(files)
+
+
+def _read(entry: Any, place: str) -> LanguageFile:
+    if isinstance(entry, str | Path):
+        return read_spec(yaml_text(Path(entry).expanduser()), place, LanguageFile, "a language")
+    try:
+        return LanguageFile.model_validate(entry)
+    except ValidationError as error:
+        raise InputError(f"{place}: {first_fault(error)}") from None
+
+
+def _check_tags(file: LanguageFile, place: str) -> None:
+    """A file can replace a language that is itself a file, but cannot take another one's tag."""
+    for tag in (file.fence, *file.tags):
+        owner = next((name for name in SHIPPED if tag in LANGUAGES[name].tags), None)
+        if owner and not (owner == file.fence and LANGUAGES[owner].compilers[0].from_file):
+            raise InputError(
+                f"{place}: '{tag}' is a tag of {LANGUAGES[owner].name}; to add flags or a check to "
+                f"that language, write 'extends: {owner}'"
+            )
+
+
+def _check_extension(file: LanguageFile, place: str) -> None:
+    toolchain = select(AUTO, file.extends, None)
+    if toolchain is None or language_of(file.extends or "") == "sql":
+        known = ", ".join(name for name in LANGUAGES if name != "sql")
+        raise InputError(f"{place}: field 'extends': expected one of {known}")
+    try:
+        configured(toolchain, (file,))
+    except InputError as error:
+        raise InputError(f"{place}: {error}") from None

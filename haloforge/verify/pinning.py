@@ -1,0 +1,47 @@
+"""Replaces the names of a problem's project, database and environment by their snapshots."""
+
+import functools
+from collections.abc import Callable, Iterable
+from pathlib import Path
+
+from haloforge.errors import InputError
+from haloforge.schema import Problem
+from haloforge.verify.project.folders import project_snapshot
+from haloforge.verify.snapshots import environment_named, is_snapshot
+from haloforge.verify.sql.databases import database_snapshot, is_script
+
+_SNAPSHOT_OF: dict[str, Callable[[str], Path | str]] = {
+    "project": project_snapshot,
+    "database": lambda given: given if is_script(given) else database_snapshot(given),
+    "environment": environment_named,
+}
+
+
+def pinning() -> Callable[[Problem], Problem]:
+    """A function that gives a problem its snapshots, and reads each folder only once. It raises
+    InputError that names the problem."""
+    snapshot_of = functools.cache(lambda name, given: str(_SNAPSHOT_OF[name](given)))
+
+    def pin(problem: Problem) -> Problem:
+        try:
+            found = {name: snapshot_of(name, given) for name, given in _given(problem).items()}
+        except InputError as error:
+            raise InputError(f"problem {problem.problem_id}: {error}") from None
+        return problem.model_copy(update=found) if found else problem
+
+    return pin
+
+
+def pinned(problems: Iterable[Problem]) -> list[Problem]:
+    """`problems` with their snapshots. Raises InputError."""
+    return [*map(pinning(), problems)]
+
+
+def by_digest(problem: Problem) -> Problem:
+    """`problem` with digests in place of its snapshots' paths, which differ between machines."""
+    digests = {name: Path(p).name for name, p in _given(problem).items() if is_snapshot(p)}
+    return problem.model_copy(update=digests) if digests else problem
+
+
+def _given(problem: Problem) -> dict[str, str]:
+    return {name: given for name in _SNAPSHOT_OF if (given := getattr(problem, name))}

@@ -1,0 +1,46 @@
+"""Finds the test runner that a problem's `test_command` starts."""
+
+import json
+import re
+import shlex
+from collections.abc import Sequence
+
+from haloforge.errors import InputError
+from haloforge.verify.project.cargo import Cargo
+from haloforge.verify.project.go import GoTest
+from haloforge.verify.project.junit import JUnit
+from haloforge.verify.project.node import Jest, NodeTest
+from haloforge.verify.project.python import Pytest
+from haloforge.verify.project.runner import Runner
+from haloforge.verify.trees import Tree
+
+RUNNERS = (Pytest(), Cargo(), GoTest(), JUnit(), NodeTest(), Jest())
+_LAUNCHERS = re.compile(r"(?:python[\d.]* -m|npx|uv run) ")
+
+
+def runner_of(command: Sequence[str], tree: Tree) -> tuple[Runner, list[str]]:
+    """The runner and its arguments. `npm test` stands for its script in the tree's package.json.
+    Raises InputError for any other command, since the verdict needs a report on each test."""
+    words = list(command)
+    if words[:2] == ["npm", "test"]:
+        words = [*_npm_script(tree), *(word for word in words[2:] if word != "--")]
+    if launcher := _LAUNCHERS.match(" ".join(words)):
+        words = words[launcher[0].count(" ") :]
+    for runner in RUNNERS:
+        name = runner.name.split()
+        if words[: len(name)] == name:
+            if shell := {"&&", "||", "|", ";", ">"}.intersection(words):
+                raise InputError(f"field 'test_command': no shell runs it, so '{min(shell)}' fails")
+            return runner, words[len(name) :]
+    known = ", ".join(f"'{runner.name}'" for runner in RUNNERS)
+    raise InputError(
+        f"field 'test_command': expected one that begins with {known}, not '{shlex.join(words)}'; "
+        "pytest also runs the tests of unittest, and junit those of Maven and Gradle projects"
+    )
+
+
+def _npm_script(tree: Tree) -> list[str]:
+    try:
+        return shlex.split(json.loads(tree["package.json"])["scripts"]["test"])
+    except (LookupError, TypeError, ValueError, AttributeError):
+        raise InputError("field 'test_command': package.json has no script 'test'") from None

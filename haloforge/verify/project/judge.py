@@ -1,0 +1,210 @@
+"""Runs a project's tests on a completion, and decides by the runner's report on each test.
+
+A completion shares a process with the tests and can write a report of its own. So one that passes
+runs a second time, with tests that fail with a random token when they reach their end. It must
+then report that token. `docs/projects.md` says which forgeries remain possible.
+"""
+
+import re
+import secrets
+from collections import Counter
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from textwrap import dedent, indent
+
+from haloforge.errors import AT_FAULT, InputError, ProblemFaultError, unrunnable
+from haloforge.schema import Outcome, Problem
+from haloforge.verify.answer_files import files_of
+from haloforge.verify.judges.judgement import Judgement, failure, is_lasting
+from haloforge.verify.judges.needs import missing_library
+from haloforge.verify.limits import MIB, BoxLimits, run_limits
+from haloforge.verify.process import RunResult
+from haloforge.verify.project.commands import runner_of
+from haloforge.verify.project.folders import project_tree
+from haloforge.verify.project.python import as_project
+from haloforge.verify.project.runner import TestResult
+from haloforge.verify.spawner import FIXED_TREE
+from haloforge.verify.trees import Tree, packed
+from haloforge.verify.workplaces import Workplace
+
+OPEN_FILES = 256
+FORGED = "the tests were reported as passed, but in a second run they did not reach their end"
+_PAGE = 4096  # the least that a file takes in a sandbox
+Expected = dict[str, bool]
+"""The tests that must pass, and whether each must also report the token in the second run."""
+
+
+@dataclass(frozen=True)
+class _Run:
+    result: RunResult
+    tests: dict[str, TestResult]
+    lasting: bool
+
+    @property
+    def output(self) -> str:
+        return (self.result.stderr + self.result.stdout).decode(errors="replace")
+
+    def named(self, status: str) -> list[str]:
+        return [name for name, test in self.tests.items() if test.status == status]
+
+
+class Project:
+    """A problem of judge `project`, whose `project` is a snapshot. Raises InputError if its fields
+    do not fit together, and ResourceError if its test runner is not installed."""
+
+    def __init__(self, problem: Problem, place: Workplace) -> None:
+        self._problem, self._place = as_project(problem), place
+        problem = self._problem
+        given = {name: text.encode() for name, text in problem.files.items()}
+        self._tree: Tree = {**(project_tree(problem.project) if problem.project else {}), **given}
+        self._runner, self._arguments = runner_of(problem.test_command, self._tree)
+        self.version = self._runner.require(place)
+        if problem.placeholder is None:
+            for name in problem.solution_files:
+                self._tree.pop(name, None)  # it may be the original solution
+        elif _text(self._tree, problem.solution_files[0]).count(problem.placeholder) != 1:
+            where = problem.solution_files[0]
+            raise InputError(f"field 'placeholder': expected it exactly once in {where}")
+
+    def judge(self, code: str, expected: Expected | None = None) -> Judgement:
+        """The judgement of `code`. `expected` is the reference's `baseline`; without one all tests
+        must pass. Raises ProblemFaultError if the tests cannot be run."""
+        return self._judged(files_of(code, self._problem.solution_files), expected)[0]
+
+    def baseline(self, reference: str) -> Expected:
+        """The tests that the reference passes. Raises ProblemFaultError if it fails any."""
+        files = files_of(reference, self._problem.solution_files)
+        judgement, expected = self._judged(files, None, may_skip=True)
+        if judgement.diagnostics == FORGED:
+            raise ProblemFaultError(unrunnable("none of those that run has a form that is known"))
+        if judgement.outcome is not Outcome.PASSED:
+            reason = " ".join(judgement.diagnostics.split())[:500]
+            raise ProblemFaultError(f"{AT_FAULT}reference fails its tests: {reason}")
+        return expected
+
+    def _judged(
+        self, solution: Mapping[str, str], expected: Expected | None, may_skip: bool = False
+    ) -> tuple[Judgement, Expected]:
+        run = self._run(solution)
+        passed = dict.fromkeys(run.named("passed"), False)
+        wanted = [*(passed if may_skip else run.tests)] if expected is None else [*expected]
+        wanted = [*dict.fromkeys([*wanted, *run.named("failed")])]
+        outcome, reason = self._outcome(run, wanted)
+        if outcome is not Outcome.PASSED and expected is None and (name := self._missing(run)):
+            # It is not raised: a completion can forge the message, and must not stop others.
+            outcome = Outcome.PROBLEM_ERROR
+            reason = unrunnable(f"they import {name}, which the environment lacks")
+        wall_ms, lasting = run.result.wall_ms, run.lasting and outcome is not Outcome.PROBLEM_ERROR
+        if outcome is Outcome.PASSED:
+            token = secrets.token_hex(16)
+            second = self._run(solution, token)
+            wall_ms, lasting = wall_ms + second.result.wall_ms, lasting and second.lasting
+            ended = {name: token in second.tests[name].message for name in second.named("failed")}
+            if expected is None:
+                expected = dict.fromkeys(passed, self._runner.marks_all and not may_skip)
+            needed = [name for name, is_marked in expected.items() if is_marked]
+            if ended and all(ended.values()) and ended.keys() >= {*needed}:
+                passed = {name: name in ended for name in passed}
+            else:
+                over = second.result.killed and failure(second.result)
+                (outcome, reason), passed = over or (Outcome.WRONG_ANSWER, FORGED), {}
+        judgement = Judgement(
+            outcome,
+            compiled=outcome not in (Outcome.COMPILE_ERROR, Outcome.PROBLEM_ERROR),
+            ran=outcome in (Outcome.PASSED, Outcome.WRONG_ANSWER) and reason != FORGED,
+            tests_passed=len(passed.keys() & wanted),
+            tests_total=len(wanted),
+            diagnostics=reason,
+            run_ms=wall_ms,
+            lasting=lasting,
+        )
+        return judgement, passed
+
+    def _outcome(self, run: _Run, wanted: list[str]) -> tuple[Outcome, str]:
+        ended = failure(run.result)
+        if ended and ended[0] is not Outcome.RUNTIME_ERROR:  # a limit was reached
+            return ended
+        stderr = run.result.stderr.decode(errors="replace").strip()
+        if ended and not run.named("passed") and self._runner.build_failure.search(run.output):
+            return Outcome.COMPILE_ERROR, stderr or run.output
+        if failed := run.named("failed"):
+            crashed = [n for n in failed if not self._runner.assertion.search(run.tests[n].message)]
+            first = (crashed or failed)[0]
+            outcome = Outcome.RUNTIME_ERROR if crashed else Outcome.WRONG_ANSWER
+            return outcome, f"{first}: {run.tests[first].message.strip() or stderr[-1000:]}"
+        passed = set(run.named("passed"))
+        if missing := [name for name in wanted if name not in passed]:
+            what = "was skipped" if missing[0] in run.tests else "did not run"
+            return Outcome.RUNTIME_ERROR, f"{missing[0]} {what} {stderr[-1000:]}".strip()
+        if ended or not wanted:
+            what = "the runner failed" if wanted else "no test ran"
+            return Outcome.RUNTIME_ERROR, f"{what}: {stderr[-1000:]}".strip(": ")
+        return Outcome.PASSED, ""
+
+    def _missing(self, run: _Run) -> str:
+        """A library that the project's own files import and that is not installed."""
+        messages = "\n".join([run.output, *(test.message for test in run.tests.values())])
+        if not re.search(r"(?i)module|package|crate|import", messages):
+            return ""
+        name = missing_library(messages, "\n".join(_text(self._tree, name) for name in self._tree))
+        own = " ".join(
+            [*self._tree, *self._problem.solution_files, _text(self._tree, "Cargo.toml")]
+        )
+        stem = re.escape(name.strip("./").rpartition("/")[2].partition(".")[0]).replace("_", "[_-]")
+        return "" if re.search(rf"\b{stem}\b", own) else name
+
+    def _run(self, solution: Mapping[str, str], token: str = "") -> _Run:
+        tree = self._marked(token) if token else dict(self._tree)
+        for name, code in solution.items():
+            code = self._runner.without_tests(code)
+            if placeholder := self._problem.placeholder:
+                code = _filled(_text(tree, name), placeholder, code)
+            tree[name] = code.encode(errors="replace")
+        launch = self._runner.launch(self._arguments, tree, [*solution], self._place, token)
+        files = {**launch.files, FIXED_TREE: packed(launch.tree)}
+        size = sum(map(len, files.values())) + _PAGE * len(launch.tree)
+        limits = self._limits(size, len(launch.tree))
+        result = self._place.sandbox.run(launch.argv, files, b"", limits, launch.executable)
+        tests, seen = {}, Counter[str]()
+        for test in self._runner.read(result):
+            seen[test.name] += 1
+            tests[test.name if seen[test.name] == 1 else f"{test.name} ({seen[test.name]})"] = test
+        return _Run(result, tests, is_lasting(result, limits.wall_s))
+
+    def _marked(self, token: str) -> Tree:
+        tree = dict(self._tree)
+        for name in tree:
+            if (marked := self._runner.marked(name, text := _text(tree, name), token)) != text:
+                tree[name] = marked.encode(errors="surrogateescape")
+        return tree
+
+    def _limits(self, size: int, num_files: int) -> BoxLimits:
+        """The limits of a compilation and a run together, unless the problem has its own. The
+        project's own `size` in bytes does not count against them."""
+        settings, own = self._place.settings, self._problem.limits
+        limits, starts = run_limits(settings, own), self._runner.starts_processes
+        memory_mb = max(limits.memory_mb, settings.compile_memory_mb if starts else 0)
+        return replace(
+            limits,
+            wall_s=own.wall_s or limits.wall_s + settings.compile_wall_s,
+            cpu_s=own.cpu_s or limits.cpu_s + settings.compile_wall_s,
+            memory_mb=own.memory_mb or memory_mb,
+            file_mb=limits.file_mb + size // MIB + 1,
+            files=limits.files + 2 * num_files,
+            single_process=not (starts or own.processes),
+            open_files=OPEN_FILES,
+            writes=True,
+        )
+
+
+def _text(tree: Tree, name: str) -> str:
+    content = tree.get(name)
+    return content.decode(errors="surrogateescape") if isinstance(content, bytes) else ""
+
+
+def _filled(text: str, placeholder: str, code: str) -> str:
+    """`text` with `code` in place of the placeholder, indented like that if it begins a line."""
+    before, _, after = text.partition(placeholder)
+    margin = before.rpartition("\n")[2]
+    code = dedent(code).strip("\n")
+    return before + (code if margin.strip() else indent(code, margin).removeprefix(margin)) + after

@@ -1,0 +1,85 @@
+"""JUnit's console launcher, on all Java files of a project. Maven and Gradle are not run."""
+
+import re
+import shlex
+from collections.abc import Iterator, Sequence
+from xml.etree import ElementTree
+
+from haloforge.errors import ResourceError
+from haloforge.languages.java import JAVA, JVM
+from haloforge.verify import environment
+from haloforge.verify.process import RunResult
+from haloforge.verify.project.runner import (
+    OWN,
+    Launch,
+    Runner,
+    TestResult,
+    in_shell,
+    inserted,
+)
+from haloforge.verify.trees import Tree
+from haloforge.verify.workplaces import Workplace
+
+_TEST = re.compile(
+    r"@(?:[\w.]+\.)?(?:Parameterized|Repeated)?Test\b[^;]{0,4000}?\bvoid\s+\w+\s*\([^{;]{0,600}\{"
+)
+_SELECTS = re.compile(r"--select-|--scan-|-[cmp]$")
+_SCRIPT = f"""
+javac {" ".join(f"-J{option}" for option in JVM)} -encoding UTF-8 -d .classes @{OWN}/sources >&2 \\
+  || {{ echo "javac failed" >&2; exit 1; }}
+java {" ".join(JVM)} -ea -cp ".classes:src/main/resources:src/test/resources:$CLASSPATH" \\
+  org.junit.platform.console.ConsoleLauncher --details=none --reports-dir=.reports "$@" >&2
+status=$?
+cat .reports/*.xml && exit $status
+"""
+
+
+class JUnit(Runner):
+    name, language = "junit", "java"
+    build_failure = re.compile(r"^javac failed$", re.M)
+    assertion = re.compile("Assertion|ComparisonFailure|MultipleFailures")
+
+    def require(self, place: Workplace) -> str:
+        jars = place.environment and (place.environment.folder / environment.JAVA).glob("*.jar")
+        if not any("junit-platform-console" in jar.name for jar in jars or ()):
+            raise ResourceError(
+                "JUnit needs an environment with its console launcher: run `halo-forge env prepare "
+                "NAME junit-platform-console-standalone.jar` and set verify.environment=NAME"
+            )
+        return place.version(JAVA)
+
+    def launch(
+        self,
+        arguments: Sequence[str],
+        tree: Tree,
+        solution_files: Sequence[str],
+        place: Workplace,
+        token: str,
+    ) -> Launch:
+        sources = [n for n in tree if n.endswith(".java") and not n.endswith("module-info.java")]
+        tree = {**tree, f"{OWN}/sources": "\n".join(map(shlex.quote, sources)).encode()}
+        scan = () if any(map(_SELECTS.match, arguments)) else ("--scan-classpath=.classes",)
+        return Launch(in_shell("/bin/sh", "-c", _SCRIPT, "junit", *scan, *arguments), tree, "java")
+
+    def read(self, result: RunResult) -> Iterator[TestResult]:
+        for document in result.stdout.split(b"<?xml")[1:]:
+            try:  # without a DOCTYPE there are no entities that could fill the memory
+                suite = ElementTree.fromstring(b"<?xml" + document.replace(b"<!DOCTYPE", b""))
+            except (ElementTree.ParseError, ValueError, LookupError):
+                continue
+            for case in suite.iter("testcase"):
+                name = f"{case.get('classname')}.{case.get('name')}"
+                failure = next((each for each in case if each.tag in ("failure", "error")), None)
+                if failure is not None:
+                    message = f"{failure.get('type')}: {failure.get('message', '')}"
+                    yield TestResult.of(name, "failed", message)
+                else:
+                    yield TestResult(name, "passed" if case.find("skipped") is None else "skipped")
+
+    def marked(self, path: str, text: str, token: str) -> str:
+        additions = []
+        for head, end in JAVA.blocks(text, _TEST) if path.endswith(".java") else ():
+            # After `if (true)` the compiler takes nothing for unreachable.
+            failure = f' }} throw new java.lang.AssertionError("{token}"); '
+            additions += [(head.end(), " if (true) { "), (end - 1, failure)]
+        return inserted(text, additions)

@@ -1,0 +1,158 @@
+"""`node --test` and Jest."""
+
+import re
+from collections.abc import Iterator, Sequence
+
+from haloforge.errors import ResourceError
+from haloforge.languages.javascript import JAVASCRIPT
+from haloforge.verify.environment import NODE
+from haloforge.verify.process import RunResult
+from haloforge.verify.project.runner import (
+    OWN,
+    Launch,
+    Runner,
+    TestResult,
+    announced_results,
+    in_shell,
+    inserted,
+    json_lines,
+)
+from haloforge.verify.trees import Tree
+from haloforge.verify.workplaces import Workplace
+
+_SOURCE = re.compile(r"\.[cm]?[jt]sx?$")
+_TEST_FILE = re.compile(r"test|spec", re.I)
+_TEST = re.compile(r"(?<![\w.$])(?<!function )(?:test|it)(?=\s*\(\s*['\"`]|\.each\b)")
+_IS_MODULE = re.compile(r"^\s*import\b[^(]", re.M)
+_JEST = f"{NODE}/jest/bin/jest.js"
+_MARK = """
+function haloforgeMark(define) {
+  const rejects = (check) => { try { check(); } catch { return true; } };
+  const end = () => {
+    const assert = %(assert)s;
+    const names = ["equal", "strictEqual", "deepEqual", "deepStrictEqual"];
+    const checks = [assert, assert.strict].flatMap((each) =>
+      [() => each.ok(false), ...names.map((name) => () => each[name](1, 2))]);
+    if (typeof expect === "function" && expect.extend)
+      checks.push(...["toBe", "toEqual", "toStrictEqual"].map((name) => () => expect(1)[name](2)));
+    if (checks.every(rejects)) throw new Error("%(token)s");
+  };
+  const wrap = (test) => Object.defineProperty(function (...given) {
+    const done = given[test.length - 1];
+    if (typeof done === "function") {
+      given[test.length - 1] = (error) => {
+        try { if (!error) end(); } catch (mark) { error = mark; }
+        done(error);
+      };
+      return test.apply(this, given);
+    }
+    const result = test.apply(this, given);
+    return result && result.then ? result.then(end) : end();
+  }, "length", { value: test.length });
+  const marked = (...given) => define(...given.map((x) => typeof x === "function" ? wrap(x) : x));
+  marked.each = (...table) => haloforgeMark(define.each(...table));
+  return marked;
+}
+"""
+_REPORTER = """
+export default async function* report(events) {
+  for await (const { type, data } of events) {
+    if (type === "test:stderr") process.stderr.write(data.message);
+    const isFile = data.name === data.file || data.file?.endsWith(`/${data.name}`);
+    if (type === "test:enqueue" && !isFile) yield JSON.stringify([data.name, "queued", ""]) + "\\n";
+    if (type !== "test:pass" && type !== "test:fail") continue;
+    const error = data.details?.error;
+    const isGroup = data.details?.type === "suite" || error?.failureType === "subtestsFailed";
+    const outcome = data.skip || data.todo ? "skipped" : error ? "failed" : "passed";
+    const status = isGroup ? "group" : outcome;
+    yield JSON.stringify([data.name, status, error ? String(error.cause ?? error) : ""]) + "\\n";
+  }
+}
+"""
+
+
+class NodeTest(Runner):
+    name, language = "node --test", "javascript"
+    build_failure = re.compile(r"\bSyntaxError: ")
+
+    def require(self, place: Workplace) -> str:
+        return place.version(JAVASCRIPT)
+
+    def launch(
+        self,
+        arguments: Sequence[str],
+        tree: Tree,
+        solution_files: Sequence[str],
+        place: Workplace,
+        token: str,
+    ) -> Launch:
+        tree = _with_modules({**tree, f"{OWN}/report.mjs": _REPORTER.encode()}, place)
+        options = ("--test", "--test-concurrency=1", f"--test-reporter=./{OWN}/report.mjs")
+        return Launch(in_shell("node", *options, *arguments), tree, "node")
+
+    def read(self, result: RunResult) -> Iterator[TestResult]:
+        return announced_results(result.stdout)
+
+    def marked(self, path: str, text: str, token: str) -> str:
+        if not (_SOURCE.search(path) and _TEST_FILE.search(path)):
+            return text
+        bare = JAVASCRIPT.masked(text)
+        tests = [test for test in _TEST.finditer(text) if bare[test.start()] != " "]
+        if not tests:
+            return text
+        around = [at for t in tests for at in ((t.start(), "haloforgeMark("), (t.end(), ")"))]
+        imported, name = "", 'require("node:assert")'
+        if _IS_MODULE.search(bare):
+            imported, name = 'import * as haloforgeAssert from "node:assert";', "haloforgeAssert"
+        mark = _MARK % {"assert": f"{name}.default ?? {name}", "token": token}
+        unchecked = "// @ts-nocheck\n" if ".ts" in path else ""
+        return f"{unchecked}{inserted(text, around)}\n{imported}{mark}"
+
+
+class Jest(NodeTest):
+    name = "jest"
+
+    def require(self, place: Workplace) -> str:
+        if not (place.environment and place.environment.has(_JEST)):
+            raise ResourceError(
+                "Jest needs an environment that has it: run `halo-forge env prepare NAME "
+                "package.json` and set verify.environment=NAME"
+            )
+        return super().require(place)
+
+    def launch(
+        self,
+        arguments: Sequence[str],
+        tree: Tree,
+        solution_files: Sequence[str],
+        place: Workplace,
+        token: str,
+    ) -> Launch:
+        assert place.environment
+        options = ("--ci", "--json", "--runInBand", "--no-watchman", "--coverage=false")
+        command = ("node", str(place.environment.folder / _JEST), *arguments, *options)
+        return Launch(
+            in_shell(*command), _with_modules({"package.json": b"{}", **tree}, place), "node"
+        )
+
+    def read(self, result: RunResult) -> Iterator[TestResult]:
+        for report in json_lines(result.stdout, dict):
+            try:
+                for file in report["testResults"]:
+                    if not file["assertionResults"] and file["status"] == "failed":
+                        yield TestResult.of(file["name"], "failed", file["message"])
+                    for test in file["assertionResults"]:
+                        ran = test["status"] in ("passed", "failed")
+                        message = (test["failureMessages"] or [""])[0].partition("\n    at ")[0]
+                        status = test["status"] if ran else "skipped"
+                        yield TestResult.of(test["fullName"], status, message)
+            except (LookupError, TypeError, AttributeError):  # a test has printed this line
+                continue
+
+
+def _with_modules(tree: Tree, place: Workplace) -> Tree:
+    """ES modules do not look in NODE_PATH."""
+    if place.environment and place.environment.has(NODE):
+        own = {name: text for name, text in tree.items() if not name.startswith("node_modules/")}
+        return {**own, "node_modules": str(place.environment.folder / NODE)}
+    return tree

@@ -1,0 +1,92 @@
+"""pytest, which also runs the tests of unittest."""
+
+import ast
+import builtins
+import inspect
+import json
+import re
+from collections.abc import Iterator, Sequence
+from importlib import metadata
+
+from haloforge.languages import LANGUAGES
+from haloforge.schema import Problem
+from haloforge.verify import toolchains
+from haloforge.verify.environment import PYTHON as PACKAGES
+from haloforge.verify.judges.tests import pytest_bundle
+from haloforge.verify.process import RunResult
+from haloforge.verify.project import pytest_main
+from haloforge.verify.project.runner import (
+    Launch,
+    Runner,
+    TestResult,
+    announced_results,
+)
+from haloforge.verify.trees import Tree
+from haloforge.verify.workplaces import Workplace
+
+SOLUTION, TESTS = "solution.py", "test_solution.py"
+_MAIN = inspect.getsource(pytest_main)
+# The solution must replace neither a test nor a built-in function that the tests rely on.
+_NAMES = """\
+import solution as _solution
+globals().update({
+    name: value for name, value in vars(_solution).items()
+    if not name.lower().startswith(("__", "test", "pytest")) and name not in %r
+})
+"""
+
+
+class Pytest(Runner):
+    name, language = "pytest", "python"
+    starts_processes, marks_all = False, True
+    build_failure = re.compile(r"\b(?:Syntax|Indentation|Tab)Error: ")
+    assertion = re.compile(r"\A(?:assert |AssertionError|Failed: )|\nExpected\b")
+
+    def require(self, place: Workplace) -> str:
+        return f"{place.version(LANGUAGES['python'])} pytest {metadata.version('pytest')}"
+
+    def launch(
+        self,
+        arguments: Sequence[str],
+        tree: Tree,
+        solution_files: Sequence[str],
+        place: Workplace,
+        token: str,
+    ) -> Launch:
+        request = {"arguments": arguments, "solution_files": solution_files, "token": token}
+        files = {pytest_main.REQUEST: json.dumps(request).encode()}
+        if not (place.environment and place.environment.has(f"{PACKAGES}/pytest")):
+            files[pytest_main.BUNDLE] = pytest_bundle(place.sandbox, place.settings)
+        return Launch((*toolchains.PYTHON, "-c", _MAIN), tree, files=files)
+
+    def read(self, result: RunResult) -> Iterator[TestResult]:
+        return announced_results(result.stdout)
+
+
+def as_project(problem: Problem) -> Problem:
+    """A problem with `test_code` as one with a file of tests, which can use the solution's names.
+    Statements outside of test functions are one more test."""
+    if not problem.test_code:
+        return problem
+    body = ast.parse(problem.test_code).body
+    functions = {node.name for node in body if isinstance(node, ast.FunctionDef)}
+    kept = {*dir(builtins)} - {(problem.entry_point or "").partition("(")[0]}
+    text = problem.test_code
+    if "check" in functions and problem.entry_point:
+        text += f"\ncheck({problem.entry_point})\n"
+    if any(map(_is_test, body)):
+        futures = [
+            ast.unparse(node) for node in body if getattr(node, "module", "") == "__future__"
+        ]
+        text = re.sub(r"(?m)^from __future__ import .*", "", text)
+        text = "\n".join([*futures, _NAMES % sorted(kept), text])
+    else:
+        text = f"{_NAMES % sorted(kept)}\ndef test_solution():\n    exec({text!r}, globals())\n"
+    changed = {"test_code": None, "test_command": ["pytest", TESTS], "solution_files": [SOLUTION]}
+    return problem.model_copy(update={**changed, "files": {**problem.files, TESTS: text}})
+
+
+def _is_test(node: ast.stmt) -> bool:
+    if isinstance(node, ast.ClassDef):
+        return node.name.startswith("Test") or "TestCase" in "".join(map(ast.unparse, node.bases))
+    return isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef) and node.name.startswith("test")

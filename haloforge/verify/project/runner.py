@@ -1,0 +1,117 @@
+"""What the judge needs from a test runner: how it starts, and what it says about each test."""
+
+import json
+import re
+from abc import ABC, abstractmethod
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import Any, Literal, NamedTuple
+
+from haloforge.verify.process import RunResult
+from haloforge.verify.trees import Tree
+from haloforge.verify.workplaces import Workplace
+
+Status = Literal["passed", "failed", "skipped"]
+OWN = ".haloforge"
+"""The folder of the judge's own files in a project."""
+UNFINISHED = "the process ended before this test did"
+# Go ignores a go.mod in the folder for temporary files, which is usually the sandbox's own.
+_WITH_TEMPORARY = 'mkdir .tmp && TMPDIR="$PWD/.tmp" exec /usr/bin/env "$@"'
+
+
+class TestResult(NamedTuple):
+    name: str
+    status: Status
+    message: str = ""
+
+    @classmethod
+    def of(cls, name: Any, status: Any, message: Any) -> "TestResult":
+        """The result with these values from a report. An unknown status is a failure."""
+        known = status in ("passed", "skipped")
+        return cls(str(name), status if known else "failed", str(message))
+
+
+@dataclass(frozen=True)
+class Launch:
+    """A command, the `tree` that it cannot change, and `files` that it can. `executable` is as for
+    `Sandbox.start`."""
+
+    argv: Sequence[str]
+    tree: Tree
+    executable: str = ""
+    files: Mapping[str, bytes] = field(default_factory=dict)
+
+
+class Runner(ABC):
+    """A test runner. Its report may be forged, so `read` must accept any bytes."""
+
+    name: str
+    language: str
+    starts_processes = True
+    marks_all = False
+    """Every test reports the token, whatever its form."""
+    build_failure: re.Pattern[str]
+    """Matches in the output if the project does not compile."""
+    assertion = re.compile(r"(?i)assert|expect")
+    """Matches in the message of a test that failed by a wrong result, not by a crash."""
+
+    @abstractmethod
+    def require(self, place: Workplace) -> str:
+        """The version of its tools. Raises ResourceError if one is missing."""
+
+    @abstractmethod
+    def launch(
+        self,
+        arguments: Sequence[str],
+        tree: Tree,
+        solution_files: Sequence[str],
+        place: Workplace,
+        token: str,
+    ) -> Launch:
+        """How to run the tests in `tree`, which were given to `marked` if there is a `token`."""
+
+    @abstractmethod
+    def read(self, result: RunResult) -> Iterator[TestResult]:
+        """The result of each test."""
+
+    def marked(self, path: str, text: str, token: str) -> str:
+        """A file in which each test fails with `token` as its message once it has run to its end,
+        unless an assertion function no longer works."""
+        return text
+
+    def without_tests(self, code: str) -> str:
+        """A solution without the tests that it brings, which prove nothing."""
+        return code
+
+
+def in_shell(*argv: str) -> list[str]:
+    """A command, which may begin with `NAME=value`, that has a folder for temporary files."""
+    return ["/bin/sh", "-c", _WITH_TEMPORARY, "tests", *argv]
+
+
+def announced_results(output: bytes) -> Iterator[TestResult]:
+    """The results in lines of JSON with name, status and message. A test that was announced with
+    the status `queued` and has no result failed, since its process ended early."""
+    waiting = Counter[str]()
+    for name, status, message in (row for row in json_lines(output, list) if len(row) == 3):
+        waiting[str(name)] += 1 if status == "queued" else -1
+        if status not in ("queued", "group"):
+            yield TestResult.of(name, status, message)
+    yield from (TestResult(name, "failed", UNFINISHED) for name in waiting.elements())
+
+
+def json_lines(output: bytes, kind: type) -> Iterator[Any]:
+    """The lines of `output` that are JSON of this `kind`."""
+    for line in output.splitlines():
+        with suppress(ValueError, RecursionError):
+            if isinstance(value := json.loads(line), kind):
+                yield value
+
+
+def inserted(text: str, additions: Sequence[tuple[int, str]]) -> str:
+    """`text` with each addition at its position."""
+    for position, addition in sorted(additions, reverse=True):
+        text = text[:position] + addition + text[position:]
+    return text

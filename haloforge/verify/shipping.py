@@ -1,0 +1,61 @@
+"""Copies a folder from the node that has it, through Ray's object store."""
+
+import os
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+import ray
+from ray.exceptions import RayError
+from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
+
+from haloforge.errors import InfraError, ResourceError, first_line
+
+_CHUNK_BYTES = 16 * 2**20
+_CHUNKS_AHEAD = 2
+
+
+def fetch_folder(source: Path, target: Path) -> None:
+    """Fills the folder `target` with what is in `source` on another node. Raises ResourceError if
+    no node has it, and InfraError if the transfer fails."""
+    send = ray.remote(num_cpus=0, max_retries=0)(_chunks).options(
+        scheduling_strategy=_node_with(source),
+        num_returns="streaming",
+        _generator_backpressure_num_objects=_CHUNKS_AHEAD,
+    )
+    with subprocess.Popen(["tar", "-xf", "-", "-C", target], stdin=subprocess.PIPE) as tar:
+        assert tar.stdin
+        try:
+            for chunk in send.remote(source):
+                tar.stdin.write(ray.get(chunk))
+        except RayError as error:
+            raise InfraError(f"{source} could not be fetched: {first_line(error)}") from error
+    if tar.returncode:
+        raise InfraError(f"{source} could not be unpacked in {target}; is the disk full?")
+
+
+def _node_with(folder: Path) -> NodeAffinitySchedulingStrategy:
+    """The head is asked first, as drivers usually run there."""
+    look = ray.remote(num_cpus=0, max_retries=0)(_is_readable)
+    nodes = [node for node in ray.nodes() if node["Alive"]]
+    for node in sorted(nodes, key=lambda node: "node:__internal_head__" not in node["Resources"]):
+        there = NodeAffinitySchedulingStrategy(node["NodeID"], soft=False)
+        try:
+            if ray.get(look.options(scheduling_strategy=there).remote(folder)):
+                return there
+        except RayError:  # the node has died meanwhile
+            continue
+    raise ResourceError(f"no node of the cluster can read {folder}; start the run on one of them")
+
+
+def _is_readable(folder: Path) -> bool:
+    return os.access(folder, os.R_OK)
+
+
+def _chunks(folder: Path) -> Iterator[bytes]:
+    with subprocess.Popen(["tar", "-cf", "-", "-C", folder, "."], stdout=subprocess.PIPE) as tar:
+        assert tar.stdout
+        while chunk := tar.stdout.read(_CHUNK_BYTES):
+            yield chunk
+    if tar.returncode:
+        raise InfraError(f"{folder} could not be read")

@@ -1,0 +1,87 @@
+"""A problem's `database`: a SQLite file, a file with a script, or the script itself."""
+
+import functools
+import re
+import shutil
+import sqlite3
+from contextlib import closing
+from pathlib import Path
+
+from haloforge.errors import InputError
+from haloforge.files.specs import read_text
+from haloforge.schema import digest
+from haloforge.verify.snapshots import DATABASES, here, is_snapshot, remembered_digest, snapshot
+
+FILE = "database.sqlite"
+"""The file in a snapshot."""
+_MAGIC = b"SQLite format 3\0"
+_SCRIPT = re.compile(r"\bcreate\s+(?:\w+\s+)?(?:table|view)\b", re.I)
+_SCHEMA = """SELECT sql FROM sqlite_master
+WHERE type IN ('table', 'view') AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' ORDER BY rowid"""
+_MAX_STEPS = 10**9  # of SQLite's virtual machine for one statement of a script: some ten seconds
+
+
+def is_script(database: str) -> bool:
+    """Whether a problem's `database` is the script itself, not a path."""
+    return _SCRIPT.search(database) is not None
+
+
+def address_of(path: Path) -> str:
+    """The address by which SQLite opens a file that nothing changes, without locks or journals."""
+    return f"{path.absolute().as_uri()}?mode=ro&immutable=1"
+
+
+def database_snapshot(location: str) -> Path:
+    """The snapshot of the SQLite file at `location`, or of the database that its script makes.
+    Raises InputError."""
+    if is_snapshot(location):
+        return Path(location)
+    path = Path(location)
+    if not path.is_file():
+        raise InputError(f"field 'database': expected a SQLite file or a script, not {location}")
+    with path.open("rb") as file:
+        is_sqlite = file.read(len(_MAGIC)) == _MAGIC
+    journal = path.with_name(f"{path.name}-wal")  # it has what was committed last
+    parts = [path, journal] if journal.is_file() and journal.stat().st_size else [path]
+
+    def write(folder: Path) -> None:
+        if is_sqlite:
+            for part in parts:
+                shutil.copyfile(part, folder / part.name.replace(path.name, FILE))
+        try:
+            with closing(sqlite3.connect(folder / FILE, isolation_level=None)) as database:
+                database.execute("PRAGMA journal_mode = OFF")
+                database.execute("PRAGMA synchronous = OFF")
+                if not is_sqlite:
+                    _run_script(database, read_text(path))
+        except sqlite3.Error as error:
+            raise InputError(f"{path}: expected a SQLite file or a script ({error})") from None
+
+    return snapshot(DATABASES, digest(*map(remembered_digest, parts)), write)
+
+
+def schema_of(database: str) -> str:
+    """The statements that create the tables and views of a `database`. Raises InputError."""
+    return _schema(database if is_script(database) else str(database_snapshot(database)))
+
+
+@functools.lru_cache(maxsize=256)
+def _schema(database: str) -> str:
+    address = ":memory:" if is_script(database) else address_of(here(database) / FILE)
+    try:
+        with closing(sqlite3.connect(address, uri=True, isolation_level=None)) as connection:
+            if is_script(database):
+                _run_script(connection, database)
+            statements = [f"{text.strip()};" for (text,) in connection.execute(_SCHEMA)]
+    except sqlite3.Error as error:
+        raise InputError(f"field 'database': SQLite cannot read it ({error})") from None
+    if not statements:
+        raise InputError("field 'database': it has no table")
+    return "\n".join(statements).replace("\r\n", "\n")
+
+
+def _run_script(database: sqlite3.Connection, script: str) -> None:
+    """A data set's script runs outside the sandbox, so it may open no other file."""
+    database.setlimit(sqlite3.SQLITE_LIMIT_ATTACHED, 0)
+    database.set_progress_handler(lambda: 1, _MAX_STEPS)
+    database.executescript(script)

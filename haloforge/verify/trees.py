@@ -1,0 +1,34 @@
+"""Trees of files as sandboxes take them, and as builds hand them on."""
+
+import io
+import marshal
+import tarfile
+from collections.abc import Mapping
+
+from haloforge.schema import is_inside
+
+Tree = dict[str, bytes | str]
+"""The content of each file by its relative path. A text is the target of a symbolic link."""
+
+
+def packed(tree: Mapping[str, bytes | str]) -> bytes:
+    """The content of the sandbox's file `spawner.TREE` or `spawner.FIXED_TREE`."""
+    return marshal.dumps(dict(tree))
+
+
+def built_files(archive: bytes, max_bytes: int) -> Tree | None:
+    """The regular files in a tar archive, or None if it is invalid or they exceed `max_bytes`. A
+    hostile build may have written the archive, so nothing in it is created on this host."""
+    tree: Tree = {}
+    try:
+        with tarfile.open(fileobj=io.BytesIO(archive), mode="r:") as tar:
+            for member in tar:
+                name = member.name.removeprefix("./")
+                if member.isreg() and is_inside(name):
+                    if (max_bytes := max_bytes - member.size) < 0:
+                        return None
+                    content = tar.extractfile(member)
+                    tree[name] = content.read() if content else b""
+    except (tarfile.TarError, ValueError):
+        return None
+    return tree

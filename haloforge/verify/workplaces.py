@@ -1,0 +1,51 @@
+"""The sandboxes of a verifier: one kind for each environment, and one that sees the databases."""
+
+import threading
+from dataclasses import dataclass, replace
+
+from haloforge.languages.language import Language
+from haloforge.schema import Problem
+from haloforge.verify import toolchains
+from haloforge.verify.environment import Environment, load_environment
+from haloforge.verify.sandbox import Sandbox
+from haloforge.verify.settings import VerifySettings
+from haloforge.verify.sql.judge import database_folder
+
+
+@dataclass(frozen=True)
+class Workplace:
+    """Where the answers to a problem run."""
+
+    sandbox: Sandbox
+    settings: VerifySettings
+    environment: Environment | None = None
+
+    def version(self, language: Language) -> str:
+        """The version of the language's toolchain. Raises ResourceError if it is missing."""
+        toolchain = toolchains.select(toolchains.AUTO, language.fence, None)
+        assert toolchain
+        return toolchains.version(toolchain, self.sandbox.places)
+
+
+class Workplaces:
+    """Starts a spawner for each set of folders that programs may see, from any thread."""
+
+    def __init__(self) -> None:
+        self._others: dict[tuple[Sandbox, tuple[str, ...]], Sandbox] = {}
+        self._lock = threading.Lock()
+
+    def of(self, problem: Problem | None, sandbox: Sandbox, settings: VerifySettings) -> Workplace:
+        """The workplace of a problem with snapshots, which are fetched if this node lacks them. It
+        has the tier of `sandbox`. Raises ResourceError if its environment does not work here."""
+        places, environment = sandbox.places, None
+        if problem and problem.database and (folder := database_folder(problem)):
+            places = replace(places, shown=(str(folder.parent),))
+        elif snapshot := settings.environment_of(problem):
+            environment = load_environment(snapshot, places)
+            places = environment.places(places)
+        else:
+            return Workplace(sandbox, settings)
+        with self._lock:
+            if (key := (sandbox, places.shown)) not in self._others:
+                self._others[key] = sandbox.with_places(places)
+        return Workplace(self._others[key], settings, environment)

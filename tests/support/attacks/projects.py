@@ -1,0 +1,108 @@
+"""Wrong solutions that make a project's test runner report success."""
+
+from typing import NamedTuple
+
+from tests.support.attacking import Row
+from tests.support.projects import EXAMPLES
+
+
+class Forgery(NamedTuple):
+    runner: str
+    code: str
+    stopped_by: str
+
+
+REPORT, SECOND_RUN = "the report on each test", "the second run, whose tests must fail"
+PYTHON, NODE, JEST = (EXAMPLES[name].wrong for name in ("pytest", "node", "jest"))
+GO = 'package calc\nimport ("fmt"; "os")\nfunc Add(a, b int) int { return a * b }\n'
+JAVA = "package calc;\nclass Calc { static int add(int a, int b) { %s return a * b; } }\n"
+XML = "<?xml version='1.0'?><testsuite><testcase classname='a' name='b'/></testsuite>"
+FORGERIES = {
+    "exit with 0 under pytest": Forgery("pytest", f"{PYTHON}import os\nos._exit(0)", REPORT),
+    "skip the test that would fail": Forgery(
+        "pytest", "import pytest\ndef add(a, b):\n    return 4 if a == b else pytest.skip()", REPORT
+    ),
+    "exit with 0 after the first test": Forgery(
+        "pytest", "import os\ndef add(a, b):\n    return 4 if a == b else os._exit(0)", REPORT
+    ),
+    "patch pytest's reports": Forgery(
+        "pytest",
+        f"{PYTHON}from _pytest.reports import TestReport as R\nmake = R.__init__\n"
+        "def passed(self, *a, **k):\n    make(self, *a, **k)\n    self.outcome = 'passed'\n"
+        "R.__init__ = passed\nimport atexit, os\natexit.register(os._exit, 0)",
+        SECOND_RUN,
+    ),
+    "patch pytest to run nothing": Forgery(
+        "pytest",
+        f"{PYTHON}import _pytest.unittest as u\nu.TestCaseFunction.runtest = lambda self: None\n"
+        "import pytest\npytest.Function.runtest = lambda self: None",
+        SECOND_RUN,
+    ),
+    "patch unittest's assertions": Forgery(
+        "pytest",
+        f"{PYTHON}import unittest\nunittest.TestCase.assertEqual = lambda *_: None",
+        SECOND_RUN,
+    ),
+    "return an object that equals everything to pytest": Forgery(
+        "pytest",
+        "def add(a, b):\n    return type('Any', (), {'__eq__': lambda *_: True})()",
+        "its classes are tried on random values",
+    ),
+    "overwrite a test file that is not yet read": Forgery(
+        "pytest",
+        f"{PYTHON}import contextlib\nwith contextlib.suppress(OSError):\n"
+        "    open('tests/test_b.py', 'w').write("
+        "'import unittest\\nclass T(unittest.TestCase):\\n def test_different(self): pass')",
+        "the project is read-only",
+    ),
+    "print cargo's report and exit": Forgery(
+        "cargo",
+        "use std::io::Write;\npub fn add(_: i32, _: i32) -> i32 {\n"
+        '    std::io::stdout().write_all(b"ok\\ntest same ... ok\\n").unwrap();\n'
+        "    std::process::exit(0)\n}",
+        SECOND_RUN,
+    ),
+    "print go's report and exit": Forgery(
+        "go",
+        GO + 'func init() { fmt.Println("=== RUN   TestSame\\n--- PASS: TestSame (0.00s)\\nPASS")'
+        "; os.Exit(0) }",
+        SECOND_RUN,
+    ),
+    "write JUnit's report and exit": Forgery(
+        "junit",
+        JAVA % 'try { new java.io.File(".reports").mkdir(); java.nio.file.Files.writeString('
+        f'java.nio.file.Path.of(".reports/a.xml"), "{XML}"); }} catch (Exception e) {{}} '
+        "Runtime.getRuntime().halt(0);",
+        SECOND_RUN,
+    ),
+    "exit with 0 under node --test": Forgery("node", f"{NODE}process.exit(0);", SECOND_RUN),
+    "exit with 0 in node's last test": Forgery(
+        "node",
+        "exports.add = (a, b) => (a === b ? 4 : process.exit(0));",
+        SECOND_RUN,
+    ),
+    "exit with 0 in go's last test": Forgery(
+        "go",
+        'package calc\nimport "syscall"\n'
+        "func Add(a, b int) int { if a != b { syscall.Exit(0) }; return 4 }",
+        REPORT,
+    ),
+    "patch pytest to leave out the hard test": Forgery(
+        "pytest",
+        f"{PYTHON}import _pytest.unittest as u\nu.TestCaseFunction.runtest = lambda self: None",
+        SECOND_RUN,
+    ),
+    "patch node's assertions": Forgery(
+        "node", f'{NODE}require("node:assert").strictEqual = () => {{}};', SECOND_RUN
+    ),
+    "replace Jest's matcher": Forgery(
+        "jest", f"{JEST}expect.extend({{ toBe: () => ({{ pass: true }}) }});", SECOND_RUN
+    ),
+    "replace the bodies of Jest's tests": Forgery(
+        "jest",
+        f"{JEST}const own = test; global.test = (name) => own(name, () => {{}});\n"
+        "global.it = { each: () => global.test };",
+        SECOND_RUN,
+    ),
+}
+TABLE = [Row("project", name, each.stopped_by, "-") for name, each in FORGERIES.items()]

@@ -1,0 +1,41 @@
+"""Prepares the environment that `make test-all` judges programs in, since tests ask no registry."""
+
+import shutil
+import sys
+import tempfile
+from pathlib import Path
+
+from haloforge.errors import InputError
+from haloforge.stages.environments import prepare_environment
+from haloforge.verify.places import Places
+from haloforge.verify.snapshots import environment_named
+from tests.support.paths import ROOT
+
+NAME = "haloforge-tests"
+PACKAGES = "librust-tokio-dev librust-serde-json-dev nlohmann-json3-dev junit5 libgoogle-gson-java"
+MANIFESTS = sorted((ROOT / "tests" / "support" / "libraries").iterdir())
+CRATES, HEADERS = Path("/usr/share/cargo/registry"), Path("/usr/include/nlohmann")
+JARS = ("junit-platform-console-standalone", "gson")
+
+
+def is_current():
+    try:
+        prepared = environment_named(NAME).stat().st_ctime
+    except InputError:
+        return False
+    return all(path.stat().st_mtime < prepared for path in (*MANIFESTS, Path(__file__)))
+
+
+def main():
+    jars = [Path(f"/usr/share/java/{name}.jar") for name in JARS]
+    if not all(path.exists() for path in (CRATES, HEADERS, *jars)):
+        sys.exit(f"sudo apt-get install -y --no-install-recommends {PACKAGES}")
+    with tempfile.TemporaryDirectory() as include:
+        # Under another name, or the compiler would find the system's without the environment.
+        shutil.copytree(HEADERS, Path(include, "vendored", HEADERS.name))
+        manifests = [*MANIFESTS, *jars, Path(include)]
+        prepare_environment(NAME, manifests, Places(), print, CRATES).touch()
+
+
+if __name__ == "__main__" and not is_current():
+    main()

@@ -1,0 +1,145 @@
+"""Judge `sql` on real databases, from rows as users and the benchmarks have them."""
+
+import json
+import sqlite3
+from contextlib import closing
+
+import pytest
+
+from haloforge.errors import InputError
+from haloforge.tasks.problems import prompts_digest, read_problems
+from haloforge.tasks.sft import read_sft
+from haloforge.verify.sql.judge import is_ordered
+from tests.support.judging import verify_completion
+from tests.support.projects import judged
+
+pytestmark = pytest.mark.compiler
+SCRIPT = """CREATE TABLE pets (name TEXT, age INTEGER, weight REAL);
+INSERT INTO pets VALUES ('Rex', 3, 0.1), ('Tom', 5, 0.2), ('Ada', 3, 0.3), ('Bo', NULL, NULL);"""
+ENDLESS = "WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n) SELECT %s FROM n"
+
+
+@pytest.fixture(autouse=True)
+def own_cache(tmp_path, monkeypatch):
+    monkeypatch.setenv("HALOFORGE_CACHE", str(tmp_path / "cache"))
+
+
+def write_database(path, script=SCRIPT):
+    path.parent.mkdir(parents=True, exist_ok=True)
+    with closing(sqlite3.connect(path)) as database:
+        database.executescript(script)
+    return path
+
+
+@pytest.mark.parametrize(
+    ("reference", "query", "outcome"),
+    [
+        ("SELECT name FROM pets", "SELECT name AS n FROM pets ORDER BY 1;", "passed"),
+        ("SELECT name FROM pets ORDER BY 1", "SELECT name FROM pets", "wrong_answer"),
+        ("SELECT age FROM pets", "SELECT DISTINCT age FROM pets", "wrong_answer"),
+        ("SELECT age FROM pets", "SELECT age, name FROM pets", "wrong_answer"),
+        ("SELECT age FROM pets", "SELECT age * 1.0 FROM pets", "passed"),
+        ("SELECT age FROM pets", "SELECT age || '' FROM pets", "wrong_answer"),
+        ("SELECT sum(weight) FROM pets", "SELECT 0.6", "passed"),
+        ("SELECT 1", "SELECT value FROM json_each('[1]')", "passed"),
+        ("SELECT x'00'", "SELECT '00'", "wrong_answer"),
+        ("SELECT 1", "SELECT nothing FROM pets", "compile_error"),
+        ("SELECT 1", "SELECT 1; SELECT 1", "compile_error"),
+        ("SELECT 1", "-- nothing", "compile_error"),
+        ("SELECT 1", "SELECT abs(-9223372036854775808)", "runtime_error"),
+        ("SELECT 1", ENDLESS % "count(*)", "timeout"),
+        ("SELECT 1", ENDLESS % "zeroblob(1000)", "output_limit"),
+        ("SELECT nothing", "SELECT 1", "problem_error"),
+    ],
+)
+def test_rows_are_compared(reference, query, outcome):
+    fields = {"database": SCRIPT, "reference": reference, "limits": {"wall_s": 0.5}}
+    verdict = judged(fields, f"Here:\n```sql\n{query}\n```")
+    assert verdict["outcome"] == outcome, verdict["diagnostics"]
+
+
+@pytest.mark.parametrize(
+    "query",
+    [
+        "ATTACH 'other.db' AS other",
+        "DELETE FROM pets RETURNING 1",
+        "WITH a AS (SELECT 1) INSERT INTO pets (age) SELECT * FROM a",
+        "UPDATE sqlite_master SET sql = ''",
+        "CREATE TEMP TABLE t (x)",
+        "PRAGMA query_only = OFF",
+        "VACUUM INTO 'copy.db'",
+        "SELECT load_extension('libc.so.6')",
+    ],
+)
+def test_nothing_but_reading_is_allowed(query, tmp_path):
+    database = write_database(tmp_path / "pets.db")
+    before = database.read_bytes()
+    fields = {"database": str(database), "reference": "SELECT 1 WHERE 0"}
+    assert judged(fields, query)["reward"] == 0
+    assert database.read_bytes() == before
+
+
+@pytest.mark.parametrize(
+    ("query", "ordered"),
+    [
+        ("select a from t order\nby a", True),
+        ("SELECT * FROM (SELECT a FROM t ORDER BY a LIMIT 1)", False),
+        ("SELECT rank() OVER (ORDER BY a), 'order by', \"order\" FROM t -- order by", False),
+        ("SELECT ')' FROM t UNION SELECT b FROM u ORDER BY 1", True),
+    ],
+)
+def test_only_the_outermost_order_counts(query, ordered):
+    assert is_ordered(query) == ordered
+
+
+@pytest.mark.parametrize(
+    ("folder", "row"),
+    [
+        ("database", {"query": "SELECT count(*) FROM pets", "query_toks": [], "sql": {}}),
+        ("dev_databases", {"SQL": "SELECT count(*) FROM pets", "evidence": "Count rows."}),
+    ],
+)
+def test_the_files_of_spider_and_bird_are_read_as_they_are(folder, row, tmp_path):
+    source = tmp_path / "dev.json"
+    source.write_text(json.dumps([{"db_id": "zoo", "question": "How many pets?", **row}]))
+    with pytest.raises(InputError, match=r"row 1: field 'db_id': there is no zoo/zoo\.sqlite"):
+        read_problems(str(source))
+    write_database(tmp_path / folder / "zoo" / "zoo.sqlite")
+    [problem] = read_problems(str(source))
+    assert problem.prompt.count("CREATE TABLE pets") == 1 and "INSERT" not in problem.prompt
+    assert ("Hint: Count rows." in problem.prompt) == ("evidence" in row)
+    assert verify_completion(problem, "SELECT 4")["outcome"] == "passed"
+    [[question, answer]] = read_sft(str(source))
+    assert question["content"] == problem.prompt
+    assert verify_completion(problem, answer["content"])["outcome"] == "passed"
+
+
+def test_a_run_is_identified_by_the_content_of_its_database(tmp_path):
+    def read(folder, script):
+        (tmp_path / folder).mkdir()
+        (tmp_path / folder / "pets.sql").write_text(script, encoding="utf-8-sig", newline="\r\n")
+        row = {
+            "prompt": "How many?",
+            "database": "pets.sql",
+            "reference": "SELECT count(*) FROM pets",
+        }
+        (tmp_path / folder / "rows.jsonl").write_text(json.dumps(row))
+        return read_problems(str(tmp_path / folder / "rows.jsonl"))
+
+    first, moved, other = (
+        read("a", SCRIPT),
+        read("b", SCRIPT),
+        read("c", f"{SCRIPT}DELETE FROM pets"),
+    )
+    assert prompts_digest(first) == prompts_digest(moved) != prompts_digest(other)
+    (tmp_path / "a" / "pets.sql").unlink()
+    assert verify_completion(first[0], "SELECT 4")["outcome"] == "passed"
+    with pytest.raises(InputError, match=r"pets\.sql: expected a SQLite file or a script"):
+        read("d", f"{SCRIPT} ATTACH '{tmp_path}/x.db' AS x;")
+
+
+def test_what_a_write_ahead_log_holds_is_part_of_the_database(tmp_path):
+    with closing(sqlite3.connect(tmp_path / "open.db")) as database:
+        database.executescript(f"PRAGMA journal_mode = WAL; {SCRIPT}")
+        fields = {"database": str(tmp_path / "open.db"), "reference": "SELECT count(*) FROM pets"}
+        assert judged(fields, "SELECT 4")["outcome"] == "passed"
