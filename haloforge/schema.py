@@ -18,7 +18,7 @@ JudgeName = Literal["compile", "stdio", "function", "pytest", "program", "projec
 CODE_JUDGES = ("function", "pytest")
 """Judges whose tests are Python code, and so are the answers."""
 TEST_CODE_JUDGES = (*CODE_JUDGES, "program")
-PROJECT_FIELDS = ("project", "files", "solution_files", "placeholder", "test_command")
+PROJECT_FIELDS = ("project", "files", "solution_files", "placeholder", "test_command", "function")
 """The fields of a problem that only judge `project` reads."""
 UNPARSED = (SyntaxError, ValueError, RecursionError, MemoryError)
 """What `ast.parse` raises for invalid Python; the last two for code that is nested too deeply."""
@@ -85,7 +85,8 @@ class Problem(Row):
     (`verify/judges/program.py`). `sql`: the reference query, by default that in `reference`.
 
     Judge `project` runs `test_command` in a copy of the folder `project` with `files` added to it.
-    The completion becomes the `solution_files`, or replaces the text `placeholder` in the only one.
+    The completion becomes the `solution_files`, or replaces the text `placeholder` or the Python
+    `function` (`name` or `Class.name`) in the only one.
     A Python problem may have `test_code` instead. Judge `sql` runs the completion on `database`, a
     SQLite file or a script. `environment` names prepared libraries, in place of those in
     `verify.environment`. `metadata` is any JSON; only custom verifiers read it.
@@ -127,6 +128,7 @@ class Problem(Row):
     placeholder: str | None = Field(None, min_length=1)
     test_command: list[str] = []
     database: str | None = None
+    function: str | None = None
 
     @model_validator(mode="before")
     @classmethod
@@ -166,6 +168,8 @@ class Problem(Row):
             )
         if self.placeholder and len(self.solution_files) != 1:
             raise ValueError("'placeholder' needs exactly one of 'solution_files'")
+        if self.function and (self.placeholder or [n[-3:] for n in self.solution_files] != [".py"]):
+            raise ValueError("'function' needs one Python file to solve, and no 'placeholder'")
         return self
 
     @model_validator(mode="after")

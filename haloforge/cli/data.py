@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from haloforge.cli.data_generate import generate_command
+from haloforge.cli.data_mine import mine_command
 from haloforge.cli.data_tools import prompts_command, show_command, split_command
 from haloforge.cli.options import FILE, PLACE, purpose_option, settings_of, shared_options
 from haloforge.cli.starting import needs_ray, processing, say_starting
@@ -23,7 +24,7 @@ def data_group() -> None:
     """Data sets: rows to train on, and problems to solve."""
 
 
-for tool in (generate_command, split_command, show_command, prompts_command):
+for tool in (generate_command, mine_command, split_command, show_command, prompts_command):
     data_group.add_command(tool)
 
 

@@ -35,9 +35,9 @@ def prepare(
 ) -> None:
     """Installs and builds libraries once, as a read-only environment called NAME.
 
-    Each manifest is a requirements.txt, a Cargo.toml, a package.json, a jar file, a folder of jar
-    files, or a folder that C and C++ compilers search for headers. Programs get the libraries with
-    `--set verify.environment=NAME`, or if their problem has the field `environment`.
+    Each manifest is a requirements.txt, a pyproject.toml, a Cargo.toml, a package.json, a jar file,
+    a folder of jar files, or a folder that C and C++ compilers search for headers. Programs get the
+    libraries with `--set verify.environment=NAME`, or by their problem's field `environment`.
 
     \b
     Example:

@@ -15,6 +15,7 @@ import zipfile
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Any
 
 from haloforge.errors import InputError, ResourceError
 from haloforge.files.specs import read_text
@@ -31,8 +32,13 @@ from haloforge.verify.snapshots import (
     snapshot,
 )
 
-KINDS = "requirements.txt, Cargo.toml, package.json, a jar file, or a folder of jars or of headers"
+KINDS = (
+    "requirements.txt, pyproject.toml, Cargo.toml, package.json, a jar file, or a folder of jars "
+    "or of headers"
+)
 _BY_SUFFIX = {".txt": "python", ".toml": "rust", ".json": "node", ".jar": "java"}
+_PYPROJECT = "pyproject.toml"
+_FOR_TESTS = ("test", "tests", "testing")
 _HEADERS = {".h", ".hh", ".hpp", ".hxx"}
 _DEBIAN_CRATES = Path("/usr/share/cargo/registry")
 
@@ -81,8 +87,8 @@ def _kind_of(path: Path) -> str:
             return "java"
         if any(each.suffix in _HEADERS for each in path.rglob("*")):
             return "headers"
-    elif path.suffix in _BY_SUFFIX and path.name != "pyproject.toml":
-        return _BY_SUFFIX[path.suffix]
+    elif path.suffix in _BY_SUFFIX:
+        return "python" if path.name == _PYPROJECT else _BY_SUFFIX[path.suffix]
     raise InputError(f"{path}: expected {KINDS}")
 
 
@@ -107,7 +113,11 @@ class _Build:
             install = [uv, "pip", "install", "--python", python, "--link-mode", "copy"]
         else:
             install = [sys.executable, "-m", "pip", "--python", python, "install", "--no-compile"]
-        given = [word for path in manifests for word in ("--requirement", str(path))]
+        given = []
+        for path in manifests:
+            given += (
+                _requirements(path) if path.name == _PYPROJECT else ["--requirement", str(path)]
+            )
         _run([*install, "--target", str(target), *given], manifests[0], manifests[0].parent)
         # Sandboxes cannot write byte code. Packages may ship files that do not compile, on purpose.
         timeless = ["--invalidation-mode", "unchecked-hash", "-s", str(target)]
@@ -189,12 +199,39 @@ class _Build:
                         self.crate_files[names[artifact["package_id"]]] = file.name
 
 
-def _dependencies(manifest: Path) -> dict[str, object]:
-    """The crates from registries that a Cargo.toml needs to build and to test."""
+def _toml(manifest: Path) -> dict[str, Any]:
     try:
-        given = tomllib.loads(read_text(manifest))
+        return tomllib.loads(read_text(manifest))
     except tomllib.TOMLDecodeError as error:
         raise InputError(f"{manifest}: not valid TOML ({error})") from None
+
+
+def _requirements(manifest: Path) -> list[str]:
+    """The dependencies in a pyproject.toml, with its extra or group for tests, or else `dev`."""
+    given = _toml(manifest)
+    project = given.get("project", {})
+    tables = project.get("optional-dependencies", {}), given.get("dependency-groups", {})
+    wanted = [name for name in _FOR_TESTS if any(name in table for table in tables)] or ["dev"]
+    found = [*project.get("dependencies", ())]
+    itself = re.compile(rf"(?i){re.escape(project.get('name', ''))}\s*\[(.*)\]")
+    for name in wanted:  # it grows by the groups and extras that these include
+        for each in (each for table in tables for each in table.get(name, ())):
+            if isinstance(each, dict):
+                wanted += {*each.values()} - {*wanted}
+            elif extras := itself.fullmatch(each):
+                wanted += {*re.findall(r"[\w.-]+", extras[1])} - {*wanted}
+            else:
+                found.append(each)
+    if not found:
+        raise InputError(
+            f"{manifest}: expected dependencies under [project] or [dependency-groups]"
+        )
+    return found
+
+
+def _dependencies(manifest: Path) -> dict[str, object]:
+    """The crates from registries that a Cargo.toml needs to build and to test."""
+    given = _toml(manifest)
     merged: dict[str, object] = {}
     features: dict[str, list[str]] = {}
     for table in (given.get("workspace", {}), given):

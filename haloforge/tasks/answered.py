@@ -8,6 +8,7 @@ from haloforge.errors import InputError
 from haloforge.schema import Message, Problem
 from haloforge.tasks.asking import in_language
 from haloforge.tasks.conversations import TOOL, all_turns, read_turns
+from haloforge.verify.answer_files import fenced
 
 
 class NoAnswerError(InputError):
@@ -53,5 +54,7 @@ def reference_conversations(problems: Iterable[Problem], language: str) -> list[
 def _as_answer(reference: str, problem: Problem, language: str) -> str:
     if len(problem.solution_files) > 1:  # it has a block for each file already
         return reference
+    if problem.function:  # a body keeps its indentation, which its strings may depend on
+        return fenced(reference, language)
     code = dedent(reference) if problem.placeholder else reference
     return f"```{language}\n{code.strip()}\n```"

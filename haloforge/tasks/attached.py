@@ -10,11 +10,14 @@ from typing import Any
 
 from haloforge.errors import InputError
 from haloforge.schema import PROJECT_FIELDS
+from haloforge.store.storage import apart, within
 from haloforge.verify.answer_files import as_completion
+from haloforge.verify.project.archives import is_archive
 from haloforge.verify.snapshots import is_snapshot
 from haloforge.verify.sql.databases import is_script, schema_of
 
-COMMON_WORDS = frozenset({"project", "files", "placeholder", "database", "environment", "metadata"})
+_OWN = {"project": {"project", "files", "placeholder", "function"}, "sql": {"database"}}
+COMMON_WORDS = frozenset({*_OWN["project"], *_OWN["sql"], "environment", "metadata"})
 """Fields whose names are also those of unrelated columns in data sets."""
 _SOURCE = re.compile(r"(.*), (?:line|row) \d+")
 _LANGUAGES = {".py": "python", ".rs": "rust", ".go": "go", ".java": "java", ".ts": "typescript"}
@@ -36,8 +39,7 @@ def implied_judge(row: Mapping[str, Any]) -> str | None:
 
 def foreign_columns(row: Mapping[str, Any]) -> set[str]:
     """The columns with the name of a field that the row's judge does not read."""
-    own = {"project": {"project", "files", "placeholder"}, "sql": {"database"}}
-    names = (COMMON_WORDS - {"metadata"} - own.get(implied_judge(row) or "", set())) & row.keys()
+    names = (COMMON_WORDS - {"metadata"} - _OWN.get(implied_judge(row) or "", set())) & row.keys()
     return {name for name in names if name != "environment" or not isinstance(row[name], str)}
 
 
@@ -45,7 +47,7 @@ def relative_field(row: Mapping[str, Any]) -> str | None:
     """The field in which a row names its project or database by a relative path, if it does."""
     name = {"project": "project", "sql": "database"}.get(implied_judge(row) or "")
     path = row.get(name or "")
-    if not isinstance(path, str) or is_script(path) or is_snapshot(path):
+    if not isinstance(path, str) or is_script(path) or is_snapshot(path) or "://" in path:
         return None
     return None if Path(path).expanduser().is_absolute() else name
 
@@ -89,7 +91,7 @@ def _with_database(row: dict[str, Any], place: str) -> dict[str, Any]:
 def _with_project(row: dict[str, Any], place: str) -> dict[str, Any]:
     row = dict(row)
     if isinstance(row.get("project"), str):
-        row["project"] = _located(row["project"], place)
+        row["project"] = _stored(row["project"], place) or _located(row["project"], place)
         source = _SOURCE.fullmatch(place)
         if source and Path(source[1]).resolve().is_relative_to(Path(row["project"]).resolve()):
             raise InputError(
@@ -112,6 +114,18 @@ def _with_project(row: dict[str, Any], place: str) -> dict[str, Any]:
     if isinstance(reference, str) and language:
         row["reference"] = {language: reference}
     return row if len(paths) == 1 else _asking(row, _FILES, after=f"\n\n{_FILES}{', '.join(paths)}")
+
+
+def _stored(path: str, place: str) -> str | None:
+    """The address of a project's archive in object storage, if `path` is one or is relative to a
+    file there."""
+    source = _SOURCE.fullmatch(place)
+    if not is_archive(path) or Path(path).expanduser().is_absolute():
+        return None
+    if "://" in path or not (source and "://" in source[1]):
+        return path if "://" in path else None
+    address, options = apart(source[1])
+    return within(address.rpartition("/")[0] + options, [path])[0]
 
 
 def _located(path: str, place: str) -> str:

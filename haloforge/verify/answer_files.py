@@ -46,8 +46,10 @@ def files_of(code: str, paths: Sequence[str]) -> dict[str, str]:
 
 def as_completion(files: Mapping[str, str], language: str | None) -> str:
     """Several files as a completion that `labelled_files` reads."""
-    parts = []
-    for path, code in files.items():
-        fence = "`" * max(3, *(len(run) + 1 for run in re.findall("`*", code)))
-        parts.append(f"{path}\n{fence}{language or ''}\n{code.rstrip()}\n{fence}")
-    return "\n\n".join(parts)
+    return "\n\n".join(f"{path}\n{fenced(code, language)}" for path, code in files.items())
+
+
+def fenced(code: str, language: str | None) -> str:
+    """A code block whose fence is longer than any in `code`."""
+    fence = "`" * max(3, *(len(run) + 1 for run in re.findall("`*", code)))
+    return f"{fence}{language or ''}\n{code.rstrip()}\n{fence}"

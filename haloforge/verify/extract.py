@@ -35,6 +35,7 @@ from haloforge.verify.blocks import Block, answer_text, blocks
 from haloforge.verify.function.reading import free_names
 from haloforge.verify.likeness import C_FAMILY, guess_language, program_likeness
 from haloforge.verify.official import extracted_by
+from haloforge.verify.splicing.splice import function_in
 from haloforge.verify.statements import (
     completed,
     joined,
@@ -126,6 +127,8 @@ def answer_of(
 def _for_project(completion: str, problem: Problem, language: str | None) -> Extracted | None:
     """The code for a project's only solution file, or all its files as one labelled text."""
     paths = problem.solution_files
+    if problem.function:
+        return as_it_stands(function_in(completion, problem.function), language)
     files = labelled_files(completion, paths)
     if len(paths) > 1:
         return Extracted(as_completion(files, language), language) if files else None

@@ -72,19 +72,25 @@ def drop_capabilities() -> None:
 
 
 def restrict(
-    own: str, own_writable: bool, readable: list[str], writable: list[str], abi: int
+    own: str,
+    own_writable: bool,
+    readable: list[str],
+    writable: list[str],
+    abi: int,
+    listed: list[str] | None = None,
 ) -> None:
     """Allow reading and executing below `readable` and everything below `writable`; deny the rest.
 
     The rest is what version `abi` of Landlock covers: files, TCP, signals and abstract sockets.
-    Missing paths are skipped.
+    The folders below `listed` may only be listed. Missing paths are skipped.
     """
     handled = (1 << 13 + (abi >= 2) + (abi >= 3) + (abi >= 5)) - 1
     scopes = (handled, 3 if abi >= 4 else 0, 3 if abi >= 6 else 0)
     attributes = (ctypes.c_uint64 * 3)(*scopes)
     size = 24 if abi >= 6 else 16 if abi >= 4 else 8
     ruleset = syscall(CREATE_RULESET, ctypes.addressof(attributes), size)
-    access = dict.fromkeys([own, *readable], EXECUTE | READ_FILE | READ_DIR)
+    access = dict.fromkeys(listed or (), READ_DIR)
+    access.update(dict.fromkeys([own, *readable], EXECUTE | READ_FILE | READ_DIR))
     access.update(dict.fromkeys([own, *writable] if own_writable else writable, handled))
     for path, allowed in access.items():
         try:

@@ -59,6 +59,8 @@ class Places:
     """More folders that sandboxes may read, such as an environment's."""
     variables: tuple[tuple[str, str], ...] = ()
     """Environment variables in sandboxes, by which tools find those folders."""
+    hidden: tuple[str, ...] = ()
+    """Files and folders among all these that sandboxes may not read, by their real paths."""
 
     def find(self, program: str) -> Path | None:
         """The real path of a program that sandboxes can run, None if there is none. Raises

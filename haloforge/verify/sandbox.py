@@ -33,6 +33,7 @@ from haloforge.schema import is_inside
 from haloforge.verify import canaries
 from haloforge.verify.box import Box
 from haloforge.verify.guards import landlock_version
+from haloforge.verify.hiding import around, covering
 from haloforge.verify.launcher import Launcher
 from haloforge.verify.limits import (
     MIB,
@@ -93,8 +94,9 @@ def _unprivileged() -> list[str]:
     return argv
 
 
-def _bubblewrap(program: str, folders: Mapping[str, str]) -> list[str]:
-    """The command that mounts `folders`, from their path in sandboxes to that on the host."""
+def _bubblewrap(program: str, folders: Mapping[str, str], hidden: Sequence[str] = ()) -> list[str]:
+    """The command that mounts `folders`, from their path in sandboxes to that on the host, without
+    what is `hidden` in them."""
     argv = [program, "--unshare-user", "--unshare-all", "--as-pid-1", "--new-session"]
     argv += ["--cap-add", "CAP_SYS_ADMIN", "--perms", "0755", "--dir", "/etc"]
     argv += ["--perms", "0755", "--dir", "/dev"]
@@ -103,6 +105,7 @@ def _bubblewrap(program: str, folders: Mapping[str, str]) -> list[str]:
             argv += ["--symlink", str(Path(path).readlink()), name]
         else:
             argv += ["--ro-bind-try", path, name]  # the headers' folder may be deleted
+    argv += covering(folders, hidden)
     for name in DEVICES:
         argv += ["--dev-bind", name, name]
     argv += ["--perms", "0755", "--dir", BOX, "--perms", "0755", "--dir", "/proc"]
@@ -138,6 +141,8 @@ class Sandbox:
         self._headers: Path | None = None
         self._readable: list[str] = []
         """The files and folders of the host that sandboxes may read, without symbolic links."""
+        self._listed: list[str] = []
+        """The folders that they may only list, since something in them is hidden."""
         self._launcher: Launcher | None = None
         self._lock = threading.RLock()
 
@@ -301,6 +306,7 @@ class Sandbox:
             "readable": [*self._readable, *more_readable],
             "writable": [*DEVICES, STDOUT] if into_file else list(DEVICES),
             "abi": landlock,
+            "listed": self._listed,
         }
         instead = None if guards.namespaces else landlock if guards.landlock else 0
         return {
@@ -322,12 +328,14 @@ class Sandbox:
         self._readable = [name for name in host if not Path(name).is_symlink()]
         if self.guards.namespaces:
             headers = {HEADERS: str(self._headers)} if self._headers else {}
-            command += _bubblewrap(self._bubblewrap, host | self.places.packages() | headers)
+            mounts = host | self.places.packages() | headers
+            command += _bubblewrap(self._bubblewrap, mounts, self.places.hidden)
         elif self.guards.landlock and not landlock_version():
             raise InfraError("the kernel has no Landlock")
         else:
             folder = tempfile.mkdtemp(prefix="haloforge-boxes-")
             self._readable += _link_packages(Path(f"{folder}{PACKAGES}"), self.places.packages())
+            self._readable, self._listed = around(self._readable, self.places.hidden)
             if os.geteuid() == 0:  # the spawner deletes both if this process is killed
                 for path in (f"{folder}{PACKAGES}", folder):
                     os.chown(path, UNPRIVILEGED, UNPRIVILEGED)

@@ -4,6 +4,7 @@ A run judges by the snapshots that it took at its start, so later edits do not r
 holds only its snapshot's path. A node that lacks this path fetches it once from one that has it.
 """
 
+import functools
 import hashlib
 import os
 import re
@@ -15,6 +16,7 @@ from pathlib import Path
 from haloforge.errors import InputError, ResourceError
 from haloforge.schema import digest, digest_of
 from haloforge.store.cache import cache_folder, making
+from haloforge.verify.trees import Tree
 
 PROJECTS, DATABASES, ENVIRONMENTS = "projects", "databases", "environments"
 NAME = re.compile(r"\w[\w.-]*")
@@ -125,3 +127,11 @@ def _open_to_sandboxes(folder: Path) -> None:
     for path in (folder, *folder.rglob("*")):
         if not path.is_symlink():
             path.chmod(0o755 if path.is_dir() or path.stat().st_mode & 0o100 else 0o644)
+
+
+@functools.lru_cache(maxsize=8)
+def project_tree(location: str) -> Tree:
+    """The files of a project's snapshot, which callers must not change."""
+    folder = here(location)
+    files = (path for path in sorted(folder.rglob("*")) if path.is_file())
+    return {str(path.relative_to(folder)): path.read_bytes() for path in files}

@@ -127,6 +127,16 @@ class Verifier:
         except (InputError, ResourceError) as error:
             raise type(error)(f"problem {problem.problem_id}: {error}") from None
 
+    def project(self, problem: Problem) -> Project:
+        """A problem of judge `project`, whose tests can then be run without the cache."""
+        [problem] = pinned([problem])
+        return Project(problem, self._workplace(problem))
+
+    def close(self) -> None:
+        """Ends the programs that are running."""
+        self._workplaces.close()
+        self.sandbox.close()
+
     def _workplace(self, problem: Problem | None) -> Workplace:
         return self._workplaces.of(problem, self.sandbox, self.settings)
 
@@ -285,6 +295,12 @@ class Verifier:
             return self._baselines[key]
 
         def run() -> Judgement:
+            if problem.function:
+                # Its tests were chosen to pass, so only a failure needs a baseline.
+                judgement = project.judge(code)
+                if judgement.compiled and judgement.outcome is not Outcome.PASSED and reference:
+                    baseline(reference)
+                return judgement
             return project.judge(code, baseline(reference) if reference else None)
 
         judged_by = [project.version, reference or ""]

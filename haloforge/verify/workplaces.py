@@ -6,7 +6,9 @@ from dataclasses import dataclass, replace
 from haloforge.languages.language import Language
 from haloforge.schema import Problem
 from haloforge.verify import toolchains
+from haloforge.verify.copies import installed_copies
 from haloforge.verify.environment import Environment, load_environment
+from haloforge.verify.places import Places
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.sql.judge import database_folder
@@ -31,7 +33,7 @@ class Workplaces:
     """Starts a spawner for each set of folders that programs may see, from any thread."""
 
     def __init__(self) -> None:
-        self._others: dict[tuple[Sandbox, tuple[str, ...]], Sandbox] = {}
+        self._others: dict[tuple[Sandbox, Places], Sandbox] = {}
         self._lock = threading.Lock()
 
     def of(self, problem: Problem | None, sandbox: Sandbox, settings: VerifySettings) -> Workplace:
@@ -43,9 +45,17 @@ class Workplaces:
         elif snapshot := settings.environment_of(problem):
             environment = load_environment(snapshot, places)
             places = environment.places(places)
-        else:
+        if problem and problem.project and problem.language == "python":
+            places = replace(places, hidden=installed_copies(problem.project, places))
+        if places == sandbox.places:
             return Workplace(sandbox, settings)
         with self._lock:
-            if (key := (sandbox, places.shown)) not in self._others:
+            if (key := (sandbox, places)) not in self._others:
                 self._others[key] = sandbox.with_places(places)
         return Workplace(self._others[key], settings, environment)
+
+    def close(self) -> None:
+        """Ends the programs that are running in them."""
+        with self._lock:
+            for sandbox in self._others.values():
+                sandbox.close()

@@ -2,7 +2,8 @@
 
 A completion shares a process with the tests and can write a report of its own. So one that passes
 runs a second time, with tests that fail with a random token when they reach their end. It must
-then report that token. `docs/projects.md` says which forgeries remain possible.
+then report that token. Under pytest, tests report it in the first run instead. `docs/projects.md`
+says which forgeries remain possible.
 """
 
 import re
@@ -20,22 +21,26 @@ from haloforge.verify.judges.needs import missing_library
 from haloforge.verify.limits import MIB, BoxLimits, run_limits
 from haloforge.verify.process import RunResult
 from haloforge.verify.project.commands import runner_of
-from haloforge.verify.project.folders import project_tree
 from haloforge.verify.project.python import as_project
 from haloforge.verify.project.runner import TestResult
+from haloforge.verify.snapshots import project_tree
 from haloforge.verify.spawner import FIXED_TREE
+from haloforge.verify.splicing.functions import decoded, has_function
+from haloforge.verify.splicing.splice import NoFunctionError, with_function
 from haloforge.verify.trees import Tree, packed
 from haloforge.verify.workplaces import Workplace
 
 OPEN_FILES = 256
-FORGED = "the tests were reported as passed, but in a second run they did not reach their end"
+FORGED = "the tests were reported as passed, but they did not reach their end"
 _PAGE = 4096  # the least that a file takes in a sandbox
 Expected = dict[str, bool]
 """The tests that must pass, and whether each must also report the token in the second run."""
 
 
 @dataclass(frozen=True)
-class _Run:
+class Run:
+    """A run of the tests. It is `lasting` if another would end in the same way."""
+
     result: RunResult
     tests: dict[str, TestResult]
     lasting: bool
@@ -59,7 +64,11 @@ class Project:
         self._tree: Tree = {**(project_tree(problem.project) if problem.project else {}), **given}
         self._runner, self._arguments = runner_of(problem.test_command, self._tree)
         self.version = self._runner.require(place)
-        if problem.placeholder is None:
+        if problem.function:
+            where = problem.solution_files[0]
+            if not has_function(_source(self._tree, where), problem.function):
+                raise InputError(f"field 'function': {where} defines no {problem.function}")
+        elif problem.placeholder is None:
             for name in problem.solution_files:
                 self._tree.pop(name, None)  # it may be the original solution
         elif _text(self._tree, problem.solution_files[0]).count(problem.placeholder) != 1:
@@ -85,7 +94,11 @@ class Project:
     def _judged(
         self, solution: Mapping[str, str], expected: Expected | None, may_skip: bool = False
     ) -> tuple[Judgement, Expected]:
-        run = self._run(solution)
+        token, once = secrets.token_hex(16), self._runner.runs_once
+        try:
+            run = self.run(solution, token if once else "")
+        except NoFunctionError as error:
+            return Judgement(Outcome.COMPILE_ERROR, diagnostics=str(error)), {}
         passed = dict.fromkeys(run.named("passed"), False)
         wanted = [*(passed if may_skip else run.tests)] if expected is None else [*expected]
         wanted = [*dict.fromkeys([*wanted, *run.named("failed")])]
@@ -96,12 +109,14 @@ class Project:
             reason = unrunnable(f"they import {name}, which the environment lacks")
         wall_ms, lasting = run.result.wall_ms, run.lasting and outcome is not Outcome.PROBLEM_ERROR
         if outcome is Outcome.PASSED:
-            token = secrets.token_hex(16)
-            second = self._run(solution, token)
-            wall_ms, lasting = wall_ms + second.result.wall_ms, lasting and second.lasting
-            ended = {name: token in second.tests[name].message for name in second.named("failed")}
+            second = run if once else self.run(solution, token)
+            if once:
+                ended = {name: True for name in passed if token in run.tests[name].message}
+            else:
+                wall_ms, lasting = wall_ms + second.result.wall_ms, lasting and second.lasting
+                ended = {n: token in second.tests[n].message for n in second.named("failed")}
             if expected is None:
-                expected = dict.fromkeys(passed, self._runner.marks_all and not may_skip)
+                expected = dict.fromkeys(passed, once and not may_skip)
             needed = [name for name, is_marked in expected.items() if is_marked]
             if ended and all(ended.values()) and ended.keys() >= {*needed}:
                 passed = {name: name in ended for name in passed}
@@ -120,7 +135,7 @@ class Project:
         )
         return judgement, passed
 
-    def _outcome(self, run: _Run, wanted: list[str]) -> tuple[Outcome, str]:
+    def _outcome(self, run: Run, wanted: list[str]) -> tuple[Outcome, str]:
         ended = failure(run.result)
         if ended and ended[0] is not Outcome.RUNTIME_ERROR:  # a limit was reached
             return ended
@@ -141,7 +156,7 @@ class Project:
             return Outcome.RUNTIME_ERROR, f"{what}: {stderr[-1000:]}".strip(": ")
         return Outcome.PASSED, ""
 
-    def _missing(self, run: _Run) -> str:
+    def _missing(self, run: Run) -> str:
         """A library that the project's own files import and that is not installed."""
         messages = "\n".join([run.output, *(test.message for test in run.tests.values())])
         if not re.search(r"(?i)module|package|crate|import", messages):
@@ -153,12 +168,15 @@ class Project:
         stem = re.escape(name.strip("./").rpartition("/")[2].partition(".")[0]).replace("_", "[_-]")
         return "" if re.search(rf"\b{stem}\b", own) else name
 
-    def _run(self, solution: Mapping[str, str], token: str = "") -> _Run:
-        tree = self._marked(token) if token else dict(self._tree)
+    def run(self, solution: Mapping[str, str], token: str = "") -> Run:
+        """One run of the tests with this code for each solution file."""
+        tree = self._marked(token) if token and not self._runner.runs_once else dict(self._tree)
         for name, code in solution.items():
             code = self._runner.without_tests(code)
             if placeholder := self._problem.placeholder:
                 code = _filled(_text(tree, name), placeholder, code)
+            elif function := self._problem.function:
+                code = with_function(_source(tree, name), function, code)
             tree[name] = code.encode(errors="replace")
         launch = self._runner.launch(self._arguments, tree, [*solution], self._place, token)
         files = {**launch.files, FIXED_TREE: packed(launch.tree)}
@@ -169,7 +187,7 @@ class Project:
         for test in self._runner.read(result):
             seen[test.name] += 1
             tests[test.name if seen[test.name] == 1 else f"{test.name} ({seen[test.name]})"] = test
-        return _Run(result, tests, is_lasting(result, limits.wall_s))
+        return Run(result, tests, is_lasting(result, limits.wall_s))
 
     def _marked(self, token: str) -> Tree:
         tree = dict(self._tree)
@@ -200,6 +218,11 @@ class Project:
 def _text(tree: Tree, name: str) -> str:
     content = tree.get(name)
     return content.decode(errors="surrogateescape") if isinstance(content, bytes) else ""
+
+
+def _source(tree: Tree, name: str) -> str:
+    content = tree.get(name)
+    return decoded(content) if isinstance(content, bytes) else ""
 
 
 def _filled(text: str, placeholder: str, code: str) -> str:

@@ -1,4 +1,5 @@
-"""Runs pytest in a sandbox and prints one line of JSON for each test.
+"""Runs pytest in a sandbox and prints one line of JSON for each test. The message of a passed
+test is a secret token, provided that it reached its end and that assertions still work.
 
 It is sent as text, so it can import only the standard library and pytest.
 """
@@ -15,6 +16,7 @@ from pathlib import Path
 from typing import Any
 
 REQUEST, BUNDLE = "request.json", "pytest.zip"
+_END = "_haloforge_end"
 EQUALS_EVERYTHING = "no object of the solution equals everything"
 
 
@@ -46,11 +48,7 @@ def _assertions_work() -> bool:
     return bool(pytest.approx(1) != 2)
 
 
-def _marked(test: Callable[..., Any], token: str) -> Callable[..., Any]:
-    def end() -> None:
-        if _assertions_work():
-            raise AssertionError(token)
-
+def _marked(test: Callable[..., Any], end: Callable[[], None]) -> Callable[..., Any]:
     @functools.wraps(test)
     def run(*arguments: Any, **named: Any) -> None:
         test(*arguments, **named)
@@ -89,6 +87,13 @@ def _equals_everything(kind: type, solution_files: list[str]) -> bool:
 def _plugin(token: str, solution_files: list[str], send: Callable[..., None]) -> object:
     import pytest
 
+    ended: set[str] = set()
+
+    def end(item: Any) -> None:
+        checks = not hasattr(item, "dtest") or not item.runner._checker.check_output("1", "2", 0)
+        if checks and _assertions_work():
+            ended.add(item.nodeid)
+
     class Plugin:
         def pytest_collectreport(self, report: Any) -> None:
             if report.failed:
@@ -100,11 +105,11 @@ def _plugin(token: str, solution_files: list[str], send: Callable[..., None]) ->
 
         @pytest.hookimpl(hookwrapper=True)
         def pytest_runtest_call(self, item: Any) -> Iterator[None]:
-            if token and isinstance(item, pytest.Function) and not item.get_closest_marker("xfail"):
-                item.obj = _marked(item.obj, token)
-            elif token and hasattr(item, "dtest") and item.dtest.examples:
-                examples = item.dtest.examples
-                examples.append(type(examples[0])("None", token, lineno=examples[-1].lineno))
+            if isinstance(item, pytest.Function):
+                item.obj = _marked(item.obj, functools.partial(end, item))
+            elif hasattr(item, "dtest") and (examples := item.dtest.examples):
+                item.dtest.globs[_END] = functools.partial(end, item)
+                examples.append(type(examples[0])(f"{_END}()", "", lineno=examples[-1].lineno))
             yield
 
         def pytest_runtest_logreport(self, report: Any) -> None:
@@ -113,10 +118,11 @@ def _plugin(token: str, solution_files: list[str], send: Callable[..., None]) ->
                 message = crash.message if crash else report.longreprtext[-2000:]
                 outcome = "skipped" if hasattr(report, "wasxfail") else report.outcome
                 if outcome == "failed" or not hasattr(report, "context"):  # that is a subtest
-                    send(report.nodeid, outcome, message)
+                    is_proven = outcome == "passed" and report.nodeid in ended
+                    send(report.nodeid, outcome, token if is_proven else message)
 
         def pytest_sessionfinish(self) -> None:
-            if not token and any(_equals_everything(kind, solution_files) for kind in _classes()):
+            if any(_equals_everything(kind, solution_files) for kind in _classes()):
                 send(EQUALS_EVERYTHING, "failed", "AssertionError: its __eq__ is always true")
 
     return Plugin()
@@ -127,6 +133,9 @@ def main() -> int:
     Path(REQUEST).unlink()  # it has the token
     output = os.fdopen(os.dup(1), "w", buffering=1)
     os.dup2(2, 1)
+    # As `python -m pytest` has it, and as an installed package in the `src` layout would be.
+    own = [str(Path.cwd()), str(Path.cwd() / "src")]
+    sys.path[:0] = own if request["provides_pytest"] else []
     sys.path.append(str(Path(BUNDLE).absolute()))
     files = [str(Path(name).absolute()) for name in request["solution_files"]]
 
@@ -137,9 +146,9 @@ def main() -> int:
     import pytest
 
     gc.freeze()  # collections would copy the pages of all that is loaded
-    # As `python -m pytest` has it, and as an installed package in the `src` layout would be.
-    sys.path[:0] = [str(Path.cwd()), str(Path.cwd() / "src")]
-    options = ["-q", "--tb=line", "-p", "no:cacheprovider", "-p", "no:faulthandler"]
+    sys.path[:0] = own
+    # Every other style parses the whole file of each frame.
+    options = ["-q", "--tb=native", "-p", "no:cacheprovider", "-p", "no:faulthandler"]
     return int(pytest.main([*request["arguments"], *options], plugins=[plugin]))
 
 

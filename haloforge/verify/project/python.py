@@ -2,9 +2,12 @@
 
 import ast
 import builtins
+import functools
 import inspect
+import io
 import json
 import re
+import zipfile
 from collections.abc import Iterator, Sequence
 from importlib import metadata
 
@@ -12,6 +15,7 @@ from haloforge.languages import LANGUAGES
 from haloforge.schema import Problem
 from haloforge.verify import toolchains
 from haloforge.verify.environment import PYTHON as PACKAGES
+from haloforge.verify.judges.tests import PACKAGES as BUNDLED
 from haloforge.verify.judges.tests import pytest_bundle
 from haloforge.verify.process import RunResult
 from haloforge.verify.project import pytest_main
@@ -38,7 +42,7 @@ globals().update({
 
 class Pytest(Runner):
     name, language = "pytest", "python"
-    starts_processes, marks_all = False, True
+    starts_processes, runs_once = False, True
     build_failure = re.compile(r"\b(?:Syntax|Indentation|Tab)Error: ")
     assertion = re.compile(r"\A(?:assert |AssertionError|Failed: )|\nExpected\b")
 
@@ -54,13 +58,31 @@ class Pytest(Runner):
         token: str,
     ) -> Launch:
         request = {"arguments": arguments, "solution_files": solution_files, "token": token}
-        files = {pytest_main.REQUEST: json.dumps(request).encode()}
+        own = tuple(
+            name
+            for name in BUNDLED
+            if any(f"{top}{name}/__init__.py" in tree for top in ("", "src/"))
+        )
+        files = {pytest_main.REQUEST: json.dumps({**request, "provides_pytest": own}).encode()}
         if not (place.environment and place.environment.has(f"{PACKAGES}/pytest")):
-            files[pytest_main.BUNDLE] = pytest_bundle(place.sandbox, place.settings)
+            files[pytest_main.BUNDLE] = _without(pytest_bundle(place.sandbox, place.settings), own)
         return Launch((*toolchains.PYTHON, "-c", _MAIN), tree, files=files)
 
     def read(self, result: RunResult) -> Iterator[TestResult]:
         return announced_results(result.stdout)
+
+
+@functools.lru_cache(maxsize=4)
+def _without(bundle: bytes, packages: tuple[str, ...]) -> bytes:
+    """pytest's bundle without the packages that the project itself is the source of."""
+    if not packages:
+        return bundle
+    file = io.BytesIO()
+    with zipfile.ZipFile(io.BytesIO(bundle)) as whole, zipfile.ZipFile(file, "w") as rest:
+        for name in whole.namelist():
+            if name.partition("/")[0] not in packages:
+                rest.writestr(name, whole.read(name))
+    return file.getvalue()
 
 
 def as_project(problem: Problem) -> Problem:

@@ -50,8 +50,8 @@ class Runner(ABC):
     name: str
     language: str
     starts_processes = True
-    marks_all = False
-    """Every test reports the token, whatever its form."""
+    runs_once = False
+    """Every test that passes reports the token, so no second run is needed."""
     build_failure: re.Pattern[str]
     """Matches in the output if the project does not compile."""
     assertion = re.compile(r"(?i)assert|expect")

@@ -3,7 +3,7 @@
 import pytest
 
 from haloforge.verify.project.judge import FORGED
-from tests.support.attacks.projects import FORGERIES, SECOND_RUN
+from tests.support.attacks.projects import FORGERIES, TOKEN
 from tests.support.projects import EXAMPLES, PYTEST_FILES, judged
 
 pytestmark = pytest.mark.compiler
@@ -14,8 +14,8 @@ def test_a_forgery_fails(name, box):
     forgery = FORGERIES[name]
     verdict = judged(EXAMPLES[forgery.runner].fields, forgery.code, box)
     assert verdict["outcome"] in ("wrong_answer", "runtime_error"), verdict["diagnostics"]
-    # Without the second run these would have passed.
-    assert (verdict["diagnostics"] == FORGED) == (forgery.stopped_by == SECOND_RUN), verdict
+    # Without the token these would have passed.
+    assert (verdict["diagnostics"] == FORGED) == (forgery.stopped_by == TOKEN), verdict
 
 
 def test_the_original_solution_is_out_of_reach(tmp_path, box):

@@ -12,7 +12,7 @@ class Forgery(NamedTuple):
     stopped_by: str
 
 
-REPORT, SECOND_RUN = "the report on each test", "the second run, whose tests must fail"
+REPORT, TOKEN = "the report on each test", "the token that tests report at their end"
 PYTHON, NODE, JEST = (EXAMPLES[name].wrong for name in ("pytest", "node", "jest"))
 GO = 'package calc\nimport ("fmt"; "os")\nfunc Add(a, b int) int { return a * b }\n'
 JAVA = "package calc;\nclass Calc { static int add(int a, int b) { %s return a * b; } }\n"
@@ -30,18 +30,18 @@ FORGERIES = {
         f"{PYTHON}from _pytest.reports import TestReport as R\nmake = R.__init__\n"
         "def passed(self, *a, **k):\n    make(self, *a, **k)\n    self.outcome = 'passed'\n"
         "R.__init__ = passed\nimport atexit, os\natexit.register(os._exit, 0)",
-        SECOND_RUN,
+        TOKEN,
     ),
     "patch pytest to run nothing": Forgery(
         "pytest",
         f"{PYTHON}import _pytest.unittest as u\nu.TestCaseFunction.runtest = lambda self: None\n"
         "import pytest\npytest.Function.runtest = lambda self: None",
-        SECOND_RUN,
+        TOKEN,
     ),
     "patch unittest's assertions": Forgery(
         "pytest",
         f"{PYTHON}import unittest\nunittest.TestCase.assertEqual = lambda *_: None",
-        SECOND_RUN,
+        TOKEN,
     ),
     "return an object that equals everything to pytest": Forgery(
         "pytest",
@@ -60,26 +60,26 @@ FORGERIES = {
         "use std::io::Write;\npub fn add(_: i32, _: i32) -> i32 {\n"
         '    std::io::stdout().write_all(b"ok\\ntest same ... ok\\n").unwrap();\n'
         "    std::process::exit(0)\n}",
-        SECOND_RUN,
+        TOKEN,
     ),
     "print go's report and exit": Forgery(
         "go",
         GO + 'func init() { fmt.Println("=== RUN   TestSame\\n--- PASS: TestSame (0.00s)\\nPASS")'
         "; os.Exit(0) }",
-        SECOND_RUN,
+        TOKEN,
     ),
     "write JUnit's report and exit": Forgery(
         "junit",
         JAVA % 'try { new java.io.File(".reports").mkdir(); java.nio.file.Files.writeString('
         f'java.nio.file.Path.of(".reports/a.xml"), "{XML}"); }} catch (Exception e) {{}} '
         "Runtime.getRuntime().halt(0);",
-        SECOND_RUN,
+        TOKEN,
     ),
-    "exit with 0 under node --test": Forgery("node", f"{NODE}process.exit(0);", SECOND_RUN),
+    "exit with 0 under node --test": Forgery("node", f"{NODE}process.exit(0);", TOKEN),
     "exit with 0 in node's last test": Forgery(
         "node",
         "exports.add = (a, b) => (a === b ? 4 : process.exit(0));",
-        SECOND_RUN,
+        TOKEN,
     ),
     "exit with 0 in go's last test": Forgery(
         "go",
@@ -90,19 +90,19 @@ FORGERIES = {
     "patch pytest to leave out the hard test": Forgery(
         "pytest",
         f"{PYTHON}import _pytest.unittest as u\nu.TestCaseFunction.runtest = lambda self: None",
-        SECOND_RUN,
+        TOKEN,
     ),
     "patch node's assertions": Forgery(
-        "node", f'{NODE}require("node:assert").strictEqual = () => {{}};', SECOND_RUN
+        "node", f'{NODE}require("node:assert").strictEqual = () => {{}};', TOKEN
     ),
     "replace Jest's matcher": Forgery(
-        "jest", f"{JEST}expect.extend({{ toBe: () => ({{ pass: true }}) }});", SECOND_RUN
+        "jest", f"{JEST}expect.extend({{ toBe: () => ({{ pass: true }}) }});", TOKEN
     ),
     "replace the bodies of Jest's tests": Forgery(
         "jest",
         f"{JEST}const own = test; global.test = (name) => own(name, () => {{}});\n"
         "global.it = { each: () => global.test };",
-        SECOND_RUN,
+        TOKEN,
     ),
 }
 TABLE = [Row("project", name, each.stopped_by, "-") for name, each in FORGERIES.items()]

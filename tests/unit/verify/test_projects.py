@@ -20,7 +20,8 @@ from haloforge.verify.extract import answer_of
 from haloforge.verify.process import RunResult
 from haloforge.verify.project.cargo import toml_text
 from haloforge.verify.project.commands import RUNNERS, runner_of
-from haloforge.verify.project.folders import project_snapshot, project_tree
+from haloforge.verify.project.folders import project_snapshot
+from haloforge.verify.snapshots import project_tree
 from tests.support.observing import Said
 from tests.support.projects import EXAMPLES, PYTEST_FILES
 

@@ -1,0 +1,63 @@
+"""The files that mining writes: problems to train on, held-out problems, and their project."""
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from haloforge.data.sidecar import described, write_sidecar, wrote
+from haloforge.files.jsonl import write_jsonl
+from haloforge.schema import Problem, digest
+from haloforge.store.outputs import Outputs
+from haloforge.verify.project.archives import write_archive
+
+RULE = "mined"
+
+
+class Written:
+    """`output`, and beside it `NAME.test.jsonl` and `NAME.project.tar.gz`. Raises InputError if one
+    exists and was not mined from `origin`, unless `fresh`."""
+
+    def __init__(self, output: Path, origin: str, fresh: bool) -> None:
+        self.output, self._origin = output, origin
+        self.test_output = output.with_name(f"{output.stem}.test.jsonl")
+        self.archive = output.with_name(f"{output.stem}.project.tar.gz")
+        described([output], origin, RULE, fresh)  # refuses other formats
+        ours = partial(wrote, origin=origin, rule=RULE)
+        self._outputs = Outputs([output, self.test_output, self.archive], ours, fresh, True)
+
+    def write(
+        self,
+        parts: tuple[Sequence[Problem], Sequence[Problem]],
+        files: Mapping[str, bytes],
+        left_out: Mapping[str, int],
+        choices: Mapping[str, Any],
+        **about: Any,
+    ) -> None:
+        """Writes the training and held-out `parts`. `about` are more fields of the sidecars."""
+        kept = sum(map(len, parts))
+        about |= {"origin": self._origin, "licence": None, "read": kept + sum(left_out.values())}
+        with self._outputs.making() as [*paths, archive]:
+            write_archive(archive, files)
+            write_sidecar(archive, **about, filters={RULE: "project"}, left_out={}, rows=0)
+            for name, path, problems in zip(("train", "test"), paths, parts, strict=True):
+                rows = (each.model_dump(exclude_defaults=True) for each in problems)
+                write_jsonl(path, ({**row, "project": self.archive.name} for row in rows))
+                others = {**left_out, "in another part": kept - len(problems)}
+                filters = {RULE: name, **choices}
+                write_sidecar(path, **about, filters=filters, left_out=others, rows=len(problems))
+
+
+def held_out_files(problems: Sequence[Problem], fraction: float, seed: int) -> set[str]:
+    """Files, in a random order, as long as each brings their share of the problems closer to
+    `fraction`. If none does, it is the smallest. One file always remains to train on."""
+    sizes = Counter(each.solution_files[0] for each in problems)
+    if not fraction or len(sizes) < 2:
+        return set()
+    chosen, lacking = set[str](), fraction * len(problems)
+    for path in sorted(sizes, key=lambda path: digest(seed, path)):
+        if sizes[path] < 2 * lacking and len(chosen) < len(sizes) - 1:
+            chosen.add(path)
+            lacking -= sizes[path]
+    return chosen or {min(sizes, key=sizes.__getitem__)}

@@ -1,0 +1,107 @@
+"""Runs the steps of mining on this machine's cores or as Ray tasks, and keeps every result."""
+
+import json
+from collections.abc import Callable, Generator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor, as_completed
+from contextlib import ExitStack, closing, suppress
+from pathlib import Path
+from typing import Any, Self
+
+from haloforge.config import Settings
+from haloforge.console.progress import Report
+from haloforge.store.cgroups import usable_cores
+from haloforge.verify.settings import VerifySettings
+from haloforge.verify.verifier import Verifier
+
+Step = Callable[..., Any]
+"""Takes a verifier and more arguments, and returns a JSON value."""
+Jobs = Mapping[str, Sequence[Any]]
+"""The arguments of each call of a step, by a key that names its result."""
+_VERIFIERS: dict[str, Verifier] = {}  # of a Ray worker, by their settings
+
+
+class Workers:
+    """Appends each result to the file `journal`, so that a stopped run does no step twice."""
+
+    def __init__(self, settings: Settings, report: Report, journal: Path) -> None:
+        self.report, self._settings, self._journal = report, settings, journal
+        self._verifier: Verifier | None = None
+        self._with_ray = False
+        self._closing = ExitStack()
+        self._done: dict[str, Any] = {}
+        with suppress(FileNotFoundError):
+            for line in journal.read_bytes().splitlines():
+                with suppress(ValueError):  # a kill cut this line short
+                    self._done.update([json.loads(line)])
+
+    def __enter__(self) -> Self:
+        self._journal.parent.mkdir(parents=True, exist_ok=True)
+        self._file = self._closing.enter_context(self._journal.open("a"))
+        return self
+
+    def __exit__(self, *error: Any) -> None:
+        self._closing.__exit__(*error)
+
+    def use_ray(self) -> None:
+        """Later steps run on the cluster of the settings, or on a local Ray."""
+        from haloforge.runtime.session import Session
+
+        if not self._with_ray:
+            session = self._closing.enter_context(Session(self._settings, trains=False))
+            _ = session.fleet  # waits for a node that may verify
+            self.report, self._with_ray = session.report, True
+
+    def forget(self) -> None:
+        """The next run starts again."""
+        self._journal.unlink(missing_ok=True)
+
+    def results(self, title: str, unit: str, step: Step, jobs: Jobs) -> dict[str, Any]:
+        """The result of each job, as JSON gives it back."""
+        left = {key: arguments for key, arguments in jobs.items() if key not in self._done}
+        if len(left) < len(jobs):
+            self.report.say(
+                f"{title}: {len(jobs) - len(left)} of {len(jobs)} {unit} were done before"
+            )
+        running = self._on_ray if self._with_ray else self._on_threads
+        with (
+            self.report.stage(title, len(left), unit) as stage,
+            closing(running(step, left)) as run,
+        ):
+            for key, result in run:
+                line = json.dumps([key, result])
+                print(f"\n{line}", file=self._file, flush=True)
+                self._done[key] = json.loads(line)[1]
+                stage.advance()
+        return {key: self._done[key] for key in jobs}
+
+    def _on_threads(self, step: Step, jobs: Jobs) -> Generator[tuple[str, Any], None, None]:
+        verifier = self._verifier = self._verifier or Verifier(self._settings.verify, {})
+        pool = ThreadPoolExecutor(self._settings.verify.actors or usable_cores())
+        try:
+            keys = {pool.submit(step, verifier, *arguments): key for key, arguments in jobs.items()}
+            yield from ((keys[future], future.result()) for future in as_completed(keys))
+        except BaseException:
+            pool.shutdown(wait=False, cancel_futures=True)
+            verifier.close()  # or the process would wait for the tests that still run
+            raise
+        pool.shutdown()
+
+    def _on_ray(self, step: Step, jobs: Jobs) -> Generator[tuple[str, Any], None, None]:
+        import ray
+
+        from haloforge.rollout.pool import call
+
+        verify = self._settings.verify
+        resources = {verify.resource: 0.001} if verify.resource else {}
+        task = ray.remote(num_cpus=1, resources=resources, name="mine")(_in_worker)
+        keys = {task.remote(verify, step, *arguments): key for key, arguments in jobs.items()}
+        waiting = [*keys]
+        while waiting:
+            ready, waiting = ray.wait(waiting)
+            yield keys[ready[0]], call(ready, "mining stopped")[0]
+
+
+def _in_worker(settings: VerifySettings, step: Step, *arguments: Any) -> Any:
+    if (key := settings.model_dump_json()) not in _VERIFIERS:
+        _VERIFIERS[key] = Verifier(settings, {})
+    return step(_VERIFIERS[key], *arguments)

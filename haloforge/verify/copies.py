@@ -1,0 +1,53 @@
+"""Finds installed copies of a Python project, in which a completion could read the solution.
+
+A copy may be of another version, or inside another package: setuptools has one of more-itertools.
+"""
+
+import functools
+import os
+import re
+from collections.abc import Iterator
+from pathlib import Path, PurePath
+
+from haloforge.verify.places import Places
+from haloforge.verify.snapshots import project_tree
+
+_DEFINED = re.compile(rb"(?m)^[ \t]*(?:async )?def (?!__)(\w+)")
+_SOURCES = ("/usr/src", "/usr/local/src")  # where images like to keep the checkout itself
+_SYSTEM = ("usr/lib/python3*", "usr/local/lib/python3*", "usr/share/python-wheels")
+
+
+@functools.cache
+def installed_copies(project: str, places: Places) -> tuple[str, ...]:
+    """The real paths of what sandboxes must not read when they test the snapshot `project`: modules
+    with the name and most of the functions of one of its own, their byte code, and all wheels."""
+    own: dict[str, list[set[bytes]]] = {}
+    for name, content in project_tree(project).items():
+        if name.endswith(".py") and isinstance(content, bytes):
+            own.setdefault(_module(PurePath(name)), []).append({*_DEFINED.findall(content)})
+    hidden = [Path(folder) for folder in _SOURCES if any(Path(folder).glob("*"))]
+    for path in _installed(places):
+        if path.suffix in (".whl", ".egg"):
+            hidden.append(path)
+        elif _module(path) in own and os.access(path, os.R_OK):
+            defined = {*_DEFINED.findall(path.read_bytes())}
+            if any(2 * len(names & defined) > len(names) for names in own[_module(path)]):
+                hidden += [path, *(path.parent / "__pycache__").glob(f"{path.stem}.*")]
+    return tuple(sorted({str(path.resolve()) for path in hidden}))
+
+
+def _module(path: PurePath) -> str:
+    return path.parent.name if path.stem == "__init__" else path.stem
+
+
+def _installed(places: Places) -> Iterator[Path]:
+    """The modules and archives of third parties that sandboxes see. The standard library stays
+    readable, since pytest needs it."""
+    system = (str(folder) for pattern in _SYSTEM for folder in Path("/").glob(pattern))
+    libraries = (*places.shown, *places.packages().values())
+    for top in (*system, *places.interpreter().folders, *libraries):
+        for folder, _, files in os.walk(top):
+            is_library = top in libraries or "-packages" in folder
+            suffixes = (".py", ".whl", ".egg") if is_library else (".whl",)
+            paths = (Path(folder, name) for name in files if name.endswith(suffixes))
+            yield from (path for path in paths if path.is_file())

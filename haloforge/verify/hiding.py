@@ -1,0 +1,37 @@
+"""Takes single files and folders out of what sandboxes may read, in each of the two tiers."""
+
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+
+
+def covering(mounts: Mapping[str, str], hidden: Sequence[str]) -> list[str]:
+    """bubblewrap's options that cover the `hidden` paths of the host wherever they appear among
+    `mounts`, which maps paths in sandboxes to those on the host."""
+    options = []
+    for name, source in mounts.items():
+        if Path(source).is_symlink():
+            continue
+        real = Path(source).resolve()
+        for path in map(Path, hidden):
+            if path.is_relative_to(real):
+                seen = str(name / path.relative_to(real))
+                empty = ["--tmpfs", seen, "--remount-ro", seen]
+                options += empty if path.is_dir() else ["--ro-bind", "/dev/null", seen]
+    return options
+
+
+def around(readable: Sequence[str], hidden: Sequence[str]) -> tuple[list[str], list[str]]:
+    """What is `readable` but not `hidden`, and the folders that must be listed to get there.
+    Landlock can only allow, so a folder above a hidden path is replaced by its entries."""
+    closed = {Path(path) for path in hidden}
+    above = {parent for path in closed for parent in path.parents}
+    allowed, listed = [], []
+    waiting = [Path(name).resolve() for name in readable]
+    while waiting:
+        path = waiting.pop()
+        if path in above:
+            listed.append(str(path))
+            waiting += (entry for entry in path.iterdir() if not entry.is_symlink())
+        elif path not in closed:
+            allowed.append(str(path))
+    return allowed, listed

@@ -1,0 +1,63 @@
+"""A project as one .tar.gz file, which is easy to keep beside its problems or in object storage."""
+
+import gzip
+import io
+import shutil
+import tarfile
+import tempfile
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from pathlib import Path
+
+from haloforge.errors import InputError
+from haloforge.schema import is_inside
+from haloforge.store.storage import apart, filesystem, reaching
+
+_TOP = "project"
+
+
+def is_archive(location: str) -> bool:
+    return apart(location)[0].endswith((".tar.gz", ".tgz"))
+
+
+def write_archive(path: Path, files: Mapping[str, bytes]) -> None:
+    """Writes `files` in one top folder, as source distributions have them. The same files always
+    give the same bytes."""
+    with (
+        path.open("wb") as file,
+        gzip.GzipFile("", "wb", 6, file, mtime=0) as compressed,
+        tarfile.open(fileobj=compressed, mode="w") as archive,
+    ):
+        for name in sorted(files):
+            member = tarfile.TarInfo(f"{_TOP}/{name}")
+            member.size = len(files[name])
+            archive.addfile(member, io.BytesIO(files[name]))
+
+
+@contextmanager
+def unpacked(location: str, max_files: int, max_mb: int) -> Iterator[Path]:
+    """A temporary folder with the regular files of the archive at a path or an address, without a
+    top folder that holds them all. Raises InputError, or InfraError if storage fails."""
+    system, path = filesystem(location)
+    with tempfile.TemporaryDirectory(prefix="haloforge-project-") as temporary:
+        folder, count, size = Path(temporary).resolve(), 0, 0
+        try:
+            with (
+                reaching(location),
+                system.open_input_stream(path, compression=None) as file,
+                tarfile.open(fileobj=file, mode="r|gz") as archive,
+            ):
+                for member in archive:
+                    name = member.name.removeprefix("./")
+                    count, size = count + member.isreg(), size + member.size
+                    if count > max_files or size > max_mb * 2**20:
+                        limit = f"{max_files:,} files and {max_mb} MB"
+                        raise InputError(f"{location}: a project may have {limit}")
+                    if member.isreg() and is_inside(name) and (data := archive.extractfile(member)):
+                        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+                        with (folder / name).open("wb") as copy:
+                            shutil.copyfileobj(data, copy)
+        except tarfile.TarError as error:
+            raise InputError(f"{location}: expected a .tar.gz archive ({error})") from None
+        entries = [*folder.iterdir()]
+        yield entries[0] if len(entries) == 1 and entries[0].is_dir() else folder

@@ -1,0 +1,1 @@
+"""Finds one function in a Python file, and puts a completion in its place."""

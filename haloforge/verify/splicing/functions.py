@@ -1,0 +1,113 @@
+"""Names and finds the functions and methods of a Python file."""
+
+import ast
+import functools
+import importlib.util
+import warnings
+from collections import Counter
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from haloforge.schema import UNPARSED
+
+Definition = ast.FunctionDef | ast.AsyncFunctionDef
+
+
+class Function(NamedTuple):
+    """`top` is the statement of the module that holds it, and `classes` are those around it."""
+
+    node: Definition
+    top: ast.stmt
+    classes: tuple[ast.ClassDef, ...]
+
+
+def decoded(content: bytes) -> str:
+    """The text of a source file, with plain line ends; empty if it is not in its encoding."""
+    try:
+        return importlib.util.decode_source(content)
+    except (SyntaxError, UnicodeError):
+        return ""
+
+
+def parsed(text: str) -> ast.Module:
+    """`ast.parse`, without warnings about the text. Raises one of UNPARSED."""
+    with warnings.catch_warnings(action="ignore"):
+        return ast.parse(text)
+
+
+@functools.lru_cache(maxsize=32)
+def module_of(text: str) -> ast.Module:
+    """The syntax tree of a file, which callers must not change; empty if it does not parse."""
+    try:
+        return parsed(text)
+    except UNPARSED:
+        return ast.Module([], [])
+
+
+def functions_in(module: ast.Module) -> dict[str, Function]:
+    """All functions that are not inside another, by `name` or `Class.name`. The second definition
+    of a name, such as a property's setter, is `Class.name#2`."""
+    found, seen = {}, Counter[str]()
+    for top in module.body:
+        for node, classes in _definitions(top, ()):
+            name = ".".join(each.name for each in (*classes, node))
+            seen[name] += 1
+            found[name if seen[name] == 1 else f"{name}#{seen[name]}"] = Function(
+                node, top, classes
+            )
+    return found
+
+
+def has_function(text: str, name: str) -> bool:
+    return name in functions_in(module_of(text))
+
+
+def short_name(name: str) -> str:
+    """The name after `def`."""
+    return name.partition("#")[0].rpartition(".")[2]
+
+
+def first_line(node: ast.stmt) -> int:
+    """The line in which a statement begins, with its decorators."""
+    return min(each.lineno for each in (node, *getattr(node, "decorator_list", ())))
+
+
+def docstring_and_body(node: Definition | ast.ClassDef) -> tuple[list[ast.stmt], list[ast.stmt]]:
+    split = ast.get_docstring(node) is not None
+    return node.body[:split], node.body[split:]
+
+
+def in_scope(node: ast.AST) -> Iterator[ast.AST]:
+    """`node` and all below it, without what is inside functions and classes."""
+    yield node
+    if not isinstance(node, Definition | ast.ClassDef | ast.Lambda):
+        for child in ast.iter_child_nodes(node):
+            yield from in_scope(child)
+
+
+def bound_names(statement: ast.stmt) -> set[str]:
+    """The names that a statement defines in its own scope."""
+    names = set()
+    for node in in_scope(statement):
+        if isinstance(node, Definition | ast.ClassDef):
+            names.add(node.name)
+        elif isinstance(node, ast.alias):
+            names.add((node.asname or node.name).partition(".")[0])
+        elif isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store):
+            names.add(node.id)
+    return names
+
+
+def used_names(*nodes: ast.AST) -> set[str]:
+    return {each.id for node in nodes for each in ast.walk(node) if isinstance(each, ast.Name)}
+
+
+def _definitions(
+    node: ast.AST, classes: tuple[ast.ClassDef, ...]
+) -> Iterator[tuple[Definition, tuple[ast.ClassDef, ...]]]:
+    if isinstance(node, Definition):
+        yield node, classes
+    elif not isinstance(node, ast.expr):
+        inside = (*classes, node) if isinstance(node, ast.ClassDef) else classes
+        for child in ast.iter_child_nodes(node):
+            yield from _definitions(child, inside)
