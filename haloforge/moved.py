@@ -16,6 +16,10 @@ _KEPT = {
         "report.comparison report.data_trees report.findings report.rows report.runs "
         "report.tables report.training report.trees"
     ),
+    "client": (
+        "data.generate.answers data.generate.asking data.generate.backends data.generate.pace "
+        "data.generate.replies"
+    ),
     "console": "cli.output report.display report.progress report.quiet report.stages",
     "files": "data.jsonl data.rows data.specs data.streams",
     "observe": "benchmark.environment",
@@ -80,11 +84,11 @@ NAMES = {
     "tasks.forms.own.adapt_chat": "tasks.forms.answers.adapt_chat",
     "tasks.forms.own.adapt_problem": "tasks.forms.problem.adapt_problem",
     "tasks.forms.own.asked": "tasks.forms.own.prompt_fields",
-    "data.generate.asking.Asked": "data.generate.asking.RequestCounts",
-    "data.generate.asking.about_tokens": "data.generate.replies.about_tokens",
+    "client.asking.Asked": "client.asking.RequestCounts",
+    "client.asking.about_tokens": "client.replies.about_tokens",
     "data.generate.generate.told": "data.generate.generate.cost_line",
-    "data.generate.pace.Pace": "data.generate.pace.RateLimit",
-    "data.generate.pace.Purse": "data.generate.pace.TokenBudget",
+    "client.pace.Pace": "client.pace.RateLimit",
+    "client.pace.Purse": "client.pace.TokenBudget",
     "data.lines.learnt": "data.lines.sft_line",
     "data.validate.benchmarks.AtHand": "data.validate.benchmarks.Benchmarks",
     "data.validate.benchmarks.at_hand": "data.validate.benchmarks.load_benchmarks",

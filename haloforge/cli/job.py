@@ -22,6 +22,7 @@ _RAFT = (
     "model",
     "raft.prompts",
     "raft.checkpoint",
+    "raft.teacher",
     "raft.exclude",
     "raft.history",
     "raft.eval_prompts",

@@ -50,7 +50,9 @@ model_option = setting("model", "Base: smollm2-135m, a folder, or a Hugging Face
 no_lora_option = click.option(
     "--no-lora", "train__use_lora", flag_value=False, default=None, help="Train all weights."
 )
-config_option = click.option("--config", type=LOCAL, help="Settings in YAML.")
+config_option = click.option(
+    "--config", type=LOCAL, help="A YAML file of settings, or recipe/NAME for one that is included."
+)
 fresh_option = click.option(
     "--fresh", is_flag=True, help="Rename what is at the output (NAME.old-1) and start again."
 )

@@ -1,6 +1,5 @@
 """`halo-forge pipeline` and `halo-forge demo`, a pipeline with a bundled recipe."""
 
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -44,9 +43,10 @@ def demo_command(fresh: bool, as_json: bool, **options: Any) -> None:
     A 135M model learns to write short Python programs: it is measured, trained on a few answers
     (SFT), then on its own right ones (RAFT), and measured after each.
     """
-    recipe = Path(__file__).parents[1] / "recipes" / "demo.yaml"
+    from haloforge.config import RECIPES
+
     options["rollout__kv_cache_gb"] = 1  # on a GPU vLLM would want nearly all of it
-    settings = settings_of(recipe, **options)
+    settings = settings_of(RECIPES / "demo.yaml", **options)
     _introduce_demo(settings)
     _run(settings, fresh, as_json)
 

@@ -24,6 +24,10 @@ def raft_group() -> None:
 @setting("raft.prompts", "JSONL of problems, or 'starter'.")
 @setting("verify.verifier", "Toolchain that judges.  [default: auto]")
 @setting("raft.objective", "What it trains for.  [default: raft]")
+@setting(
+    "raft.teacher",
+    "A stronger model to learn from: a Hugging Face id, a folder, or a server's address.",
+)
 @setting("raft.cycles", "[default: 5]", int)
 @setting(
     "raft.problems_per_cycle",

@@ -28,6 +28,7 @@ from haloforge.train.settings import TrainSettings
 from haloforge.verify.settings import VerifySettings
 
 RAFT_LEARNING_RATE = 5e-5
+RECIPES = Path(__file__).parents[1] / "recipes"
 
 
 class NodeKind(Row):
@@ -144,7 +145,7 @@ def load_settings(
 
     Raises InputError naming the file, the key, the nearest known key and what was expected.
     """
-    tree: dict[str, Any] = _read(path) if path else {}
+    tree: dict[str, Any] = _read(_recipe(path) or path) if path else {}
     _check_keys(tree, Settings, str(path))
     for name, value in (flags or {}).items():
         if value is not None:
@@ -212,6 +213,16 @@ def _is_dumped(path: Path) -> bool:
         return text in (dumped(tree), yaml.safe_dump(tree, sort_keys=False))  # earlier, in ASCII
     except (OSError, ValueError, InputError):
         return False
+
+
+def _recipe(path: Path) -> Path | None:
+    """The shipped file that `recipe/NAME` stands for, unless the user has a file of that name."""
+    if path.parent != Path("recipe") or path.exists():
+        return None
+    known = {each.stem: each for each in sorted(RECIPES.glob("*.yaml"))}
+    if path.name not in known:
+        raise InputError(f"{path}: no such recipe; known: {', '.join(known)}")
+    return known[path.name]
 
 
 def _read(path: Path) -> dict[str, Any]:

@@ -7,6 +7,7 @@ from pydantic import BeforeValidator, Field, model_validator
 from haloforge.errors import InputError
 from haloforge.rollout.budget import read_budget
 from haloforge.schema import Section
+from haloforge.store.storage import is_served
 from haloforge.train.objectives import find_objective
 
 _OF_LONG_CYCLES = ("train_on", "learning_rate_decay", "min_learning_rate")
@@ -115,6 +116,18 @@ class RaftSettings(Section):
     """Number of cycles between two scores on `eval_prompts`. The last cycle is always scored."""
     keep_adapters: int | None = Field(None, ge=2)
     """Keep this many of the newest adapters, and the best one. None keeps all."""
+    teacher: str | None = None
+    """A stronger model: a Hugging Face id, a folder, or an OpenAI-compatible address. With the
+    objective `raft` it answers the problems that the policy did not solve. With `distill` the
+    policy learns its probabilities."""
+    teacher_model: str | None = None
+    """The name under which the teacher is served. None takes the first that its server lists."""
+    teacher_samples: int = Field(4, ge=1)
+    """Maximum number of completions that the teacher writes for a problem, until one is right."""
+    use_references: bool = False
+    """Train on the `reference` of a problem that neither the policy nor a teacher solved."""
+    distill_reward_weight: float = Field(0.0, ge=0, allow_inf_nan=False)
+    """Weight of GRPO's loss, which the objective `distill` adds to the KL divergence."""
 
     def problems_in_cycle(self, problems: int) -> int:
         """How many of this many problems a cycle takes."""
@@ -170,4 +183,26 @@ class RaftSettings(Section):
             raise InputError(f"raft.curriculum_bounds: {low:g} is above {high:g}")
         if self.max_train_samples is not None and self.max_train_samples < self.min_samples:
             raise InputError("raft.max_train_samples is less than raft.min_samples")
+        return self
+
+    @model_validator(mode="after")
+    def _check_teacher(self) -> "RaftSettings":
+        objective, named = find_objective(self.objective), f"raft.objective={self.objective}"
+        served = self.teacher is not None and is_served(self.teacher)
+        if objective.has_teacher and (served or self.teacher is None):
+            raise InputError(
+                f"{named} needs raft.teacher as a Hugging Face id or a folder, since it reads the "
+                "teacher's probabilities of all tokens"
+            )
+        writes = self.use_references or (self.teacher and not objective.has_teacher)
+        if writes and objective.has_ratio:
+            setting = "use_references" if self.use_references else "teacher"
+            raise InputError(
+                f"{named} learns only from the policy's own completions; raft.{setting} needs "
+                "raft.objective=raft" + ("" if self.use_references else " or distill")
+            )
+        if self.teacher_model is not None and not served:
+            raise InputError("raft.teacher_model needs a raft.teacher such as http://host/v1")
+        if self.distill_reward_weight and not objective.has_teacher:
+            raise InputError("raft.distill_reward_weight needs raft.objective=distill")
         return self

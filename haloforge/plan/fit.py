@@ -20,7 +20,7 @@ from haloforge.plan.nodes import (
     seat_verifiers,
 )
 from haloforge.plan.room import Memory, listed, memory_of
-from haloforge.plan.shape import shape_of
+from haloforge.plan.shape import shape_of, teacher_shape
 
 
 @dataclass(frozen=True)
@@ -37,6 +37,8 @@ class Plan:
     stages: list[Stage]
     hours_unknown: str | None
     misfits: list[str]
+    teacher: Memory | None = None
+    """That of a teacher while it has the engines."""
 
     def require_fit(self) -> None:
         """Raises ResourceError for the first thing that does not fit."""
@@ -68,8 +70,13 @@ def plan_on(nodes: list[Node], settings: Settings, measured: Path | None = None)
         unknown = str(error)
     disks = [disk(seat, memory.shape, settings, samples, rates.answer_tokens) for seat in seats]
     misfits = [*memory.misfits.values()]
+    teacher = None
+    if shape := teacher_shape(settings):
+        teacher = memory_of(shape, seats, placement, settings)
+        on_engines = (teacher.misfits.get(subject) for subject in ("engine", "sample"))
+        misfits += [f"with the teacher, {misfit}" for misfit in on_engines if misfit]
     largest, limit = max(disks, key=lambda items: sum(items.values())), settings.plan.disk_gb
     if limit is not None and (total := sum(largest.values()) / GB) > limit:
         disk_items = f"{total:.0f} GB of disk ({listed(largest)})"
         misfits.append(f"a node takes {disk_items}; it has {limit:g}")
-    return Plan(memory, placement, judges, seats, disks, rates, stages, unknown, misfits)
+    return Plan(memory, placement, judges, seats, disks, rates, stages, unknown, misfits, teacher)

@@ -121,6 +121,10 @@ def trainer_gpu(shape: Shape, settings: Settings, placement: Placement) -> tuple
     if train.micro_batch_size:
         tokens = train.micro_batch_size * longest
     gpu = trainer_memory(shape.size, train, placement.trainers, tokens, tokens)
+    if shape.teacher:  # its logits, and the policy's with their gradient, in the models' dtype
+        width = 2 if train.dtype == "bf16" else 4
+        gpu["teacher"] = shape.teacher * width
+        gpu["logits for distillation"] = 3 * tokens * shape.size.vocabulary * width
     offloaded = ["optimizer"] if train.cpu_offload else []
     own = read_deepspeed(train.deepspeed) if train.deepspeed else {}
     zero = deepspeed_config(train, own)["zero_optimization"]
@@ -179,7 +183,7 @@ def host(
     if placement.trainers_stay:
         always.update({name: trainers * taken for name, taken in trainer.items()})
         if placement.engines_sleep:
-            always["weights of resting trainers"] = trainers * size * 2.0
+            always["weights of resting trainers"] = trainers * (size + shape.teacher) * 2.0
     unmerged = _unmerged(shape, settings, on_gpu)
     swap = dict(always)
     if engines and settings.train.use_lora and not unmerged:
@@ -194,6 +198,7 @@ def host(
         readers = 0 if settings.train.load_in_4bit else trainers
         readers = min(1, readers) if settings.train.zero_stage == 3 else readers
         read, written = readers * size * 2.0, 24.0 * shape.size.trained  # one after the other
+        read = max(read, trainers * shape.teacher * 2.0)
         name = "trainers read the base" if read >= written else "a checkpoint that is written"
         train[name] = max(read, written)
     train.update({name: trainers * taken for name, taken in trainer.items()})

@@ -18,9 +18,11 @@ from haloforge.model.architecture import causal_config, layer_configs, require_u
 from haloforge.model.bases import check_name, default_base
 from haloforge.model.lora import is_plain
 from haloforge.model.names import model_in
+from haloforge.model.policy import Policy, resolve_policy
+from haloforge.store.storage import is_served
+from haloforge.train.objectives import find_objective
 
 if TYPE_CHECKING:
-    from haloforge.model.policy import Policy
     from haloforge.train.model import ModelSize
 
 _ANY_LENGTH = 2**20  # of a model without positions, such as a recurrent one
@@ -29,7 +31,8 @@ _ANY_LENGTH = 2**20  # of a model without positions, such as a recurrent one
 class Shape(NamedTuple):
     """A base called `name`, read from `source`: its size under training, with an adapter's
     parameters, and what decides the size of the KV cache and the possible tensor parallelism.
-    `merged_whole` says that its adapter is a variant of LoRA that PEFT merges in memory."""
+    `merged_whole` says that its adapter is a variant of LoRA that PEFT merges in memory. `teacher`
+    is the number of parameters of a teacher that each trainer holds for distillation."""
 
     name: str
     source: str
@@ -39,6 +42,7 @@ class Shape(NamedTuple):
     head_dim: int
     max_positions: int
     merged_whole: bool = False
+    teacher: int = 0
 
     @property
     def parameters(self) -> int:
@@ -55,22 +59,48 @@ def shape_of(settings: Settings) -> Shape:
     """The shape of the model that `settings` begin with, as they train it. Raises InputError where
     nothing on this machine describes it."""
     name = settings.raft.checkpoint or settings.model
-    name = model_in(name or default_base(settings.plan.gpus_per_node)[0])
+    name = name or default_base(settings.plan.gpus_per_node)[0]
+    shape = _named(name, settings, settings.plan.architecture)
+    teacher = teacher_shape(settings) if _distills(settings) else None
+    return shape._replace(teacher=teacher.parameters) if teacher else shape
+
+
+def teacher_shape(settings: Settings) -> Shape | None:
+    """The shape of `raft.teacher`, unless there is none or it is served. Raises as `shape_of`."""
+    name = settings.raft.teacher
+    return None if name is None or is_served(name) else _named(name, settings, None)
+
+
+def shape_at(policy: Policy, settings: Settings) -> Shape:
+    """The shape of `policy`, whose base is on this disk, as `settings` train it."""
+    base = policy.base
+    config = _read(base.path / "config.json")
+    shape = _shape(base.name, config, str(base.path), policy.adapter, settings)
+    if settings.raft.teacher and _distills(settings):
+        return shape._replace(teacher=_parameters(settings.raft.teacher))
+    return shape
+
+
+def _distills(settings: Settings) -> bool:
+    return find_objective(settings.raft.objective).has_teacher
+
+
+@cache
+def _parameters(name: str) -> int:
+    """Those of a model's base, which is downloaded if it is not on this disk."""
+    return shape_at(resolve_policy(name), Settings()).parameters
+
+
+def _named(name: str, settings: Settings, architecture: str | None) -> Shape:
+    name = model_in(name)
     folder = Path(name).expanduser()
     adapter = folder if (folder / "adapter_config.json").is_file() else None
     if adapter is not None:
         name = find_info(adapter).base
-    config, source = _find_config(name, settings.plan.architecture)
+    config, source = _find_config(name, architecture)
     shape = _shape(name, config, source, adapter, settings)
     require_unquantised(config, name)
     return shape
-
-
-def shape_at(policy: "Policy", settings: Settings) -> Shape:
-    """The shape of `policy`, whose base is on this disk, as `settings` train it."""
-    base = policy.base
-    config = _read(base.path / "config.json")
-    return _shape(base.name, config, str(base.path), policy.adapter, settings)
 
 
 def _shape(

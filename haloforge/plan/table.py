@@ -24,6 +24,13 @@ def plan_text(found: Plan, settings: Settings) -> str:
         "Where (Ray may spread it otherwise):",
         *_where(found),
     ]
+    if found.teacher is not None:
+        teacher = found.teacher.shape
+        also = ", and every trainer holds it" if shape.teacher else ""
+        lines.append(
+            f"  teacher {teacher.name}: {teacher.parameters:,} parameters; it takes turns with the "
+            f"policy on the engines{also}; its work is not in the hours"
+        )
     if memory.engine_gpu is not None and memory.trainer_gpu is not None:
         each = min(seats.node.gpu_memory_gb for seats in found.seats if seats.node.gpus)
         turns = ", in turn with its trainer" if found.placement.engines_sleep else ""
@@ -32,6 +39,8 @@ def plan_text(found: Plan, settings: Settings) -> str:
             f"  the KV cache of an engine holds {memory.kv_sequences:.1f} sequences of "
             f"{rollout.max_model_len} tokens (rollout.max_num_seqs is {memory.max_num_seqs})"
         )
+        if found.teacher and found.teacher.engine_gpu:
+            lines += _items("The same with the teacher", found.teacher.engine_gpu, each)
         lines += _items("GPU of a trainer", memory.trainer_gpu, each)
     fullest = max(range(len(memory.hosts)), key=lambda n: memory.hosts[n].most[1])
     phase, _ = memory.hosts[fullest].most
@@ -145,6 +154,7 @@ def plan_json(found: Plan) -> dict[str, Any]:
             for seats, host, disk in zip(found.seats, memory.hosts, found.disks, strict=True)
         ],
         "engine_gpu": memory.engine_gpu,
+        "teacher_engine_gpu": found.teacher and found.teacher.engine_gpu,
         "trainer_gpu": memory.trainer_gpu,
         "kv_sequences": memory.kv_sequences,
         "rates": asdict(found.rates),

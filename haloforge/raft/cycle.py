@@ -11,18 +11,16 @@ from typing import Any
 import ray
 from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
-from haloforge.config import save_settings
 from haloforge.config.raft import RaftSettings
 from haloforge.errors import HaloforgeError
 from haloforge.model.adapter import INFO_FILE
 from haloforge.model.policy import Policy
 from haloforge.raft import difficulty
-from haloforge.raft.derived import as_begun, raft_objective, raft_sampling, raft_training
 from haloforge.raft.difficulty import Plan
 from haloforge.raft.health import FEW_STEPS, OFF_POLICY_STEPS
 from haloforge.raft.held_out import HeldOut
+from haloforge.raft.opening import Opened
 from haloforge.raft.policies import Policies
-from haloforge.raft.rollouts import Rollouts
 from haloforge.raft.rounds import sizes
 from haloforge.raft.select import Selection, select
 from haloforge.raft.statistics import (
@@ -32,37 +30,23 @@ from haloforge.raft.statistics import (
     signs_of_collapse,
     step_line,
 )
+from haloforge.raft.teaching import compare_teacher, taught
 from haloforge.raft.training_set import TrainingSet
 from haloforge.rollout.pool import call
-from haloforge.runtime.readiness import check_judges
 from haloforge.runtime.sampling import left_of
 from haloforge.runtime.session import Session
 from haloforge.runtime.staying import make_room_for_trainers, staying_workers
-from haloforge.runtime.update import check_trainable, is_trained, update_policy
+from haloforge.runtime.update import is_trained, update_policy
 from haloforge.schema import Problem, digest
 from haloforge.store.clock import StageTimer
 from haloforge.store.layout import DROPPED, OPTIMIZER, SECONDS, CycleFolder, RunFolder
-from haloforge.store.problems_table import write_problems
 from haloforge.store.remote import saved
-from haloforge.store.run import Identity, identity_of, open_run
 from haloforge.store.shards import sampled_by
+from haloforge.store.storage import is_served
 from haloforge.tasks.keys import question_of
-from haloforge.tasks.problems import begun_with, choose_problems, prompts_digest
-from haloforge.tasks.visible import visible_warning
-from haloforge.train.objectives import Objective, contents_of
-from haloforge.train.plan import StepPlan, learning_rate, warmup_steps
-from haloforge.train.settings import NOT_LEARNED, TrainSettings
+from haloforge.train.plan import StepPlan, learning_rate
 
 _STATISTICS_S = 30.0  # between two writes of that file, in short cycles
-# In a run's identity even at their defaults, as the first release had them.
-_ALWAYS_IDENTITY = {"samples_per_prompt", "reward_threshold", "keep_top_percent"}
-# Not in it: in the identity by their contents instead, or without effect on the training data.
-_NO_IDENTITY = {
-    *("limit", "difficulty", "exclude", "prompts", "checkpoint", "history"),
-    *("temperature", "epochs", "learning_rate", "objective"),
-    *("output", "cycles", "min_samples", "eval_prompts", "eval_samples", "patience", "budget"),
-    *("overlap", "eval_every", "keep_adapters"),
-}
 
 
 def raft(session: Session, policy: Policy, output: Path, fresh: bool = False) -> Policy:
@@ -73,7 +57,7 @@ def raft(session: Session, policy: Policy, output: Path, fresh: bool = False) ->
     InputError where `output` holds another run, HaloforgeError where a cycle has too few samples
     good enough to learn from.
     """
-    run = _open(session, policy, output, fresh)
+    run = _Run.open(session, policy, output, fresh)
     with session.observer.run(output, "raft", session.settings.model_dump(mode="json")):
         began = time.time()
         session.check_memory(policy, "engines", "trainers")
@@ -81,6 +65,9 @@ def raft(session: Session, policy: Policy, output: Path, fresh: bool = False) ->
         evaluate = ["evaluate"] if chosen.eval_prompts is not None else []
         parts = ["sample_and_verify", "select", "train", *evaluate]
         cycles = session.report.each("cycle", range(1, chosen.cycles + 1), parts)
+        if chosen.teacher:
+            with session.observer.phase("teacher"):
+                run.meet_teacher(policy)
         held_out = HeldOut(session, run.output)
         with session.observer.phase("evaluate"):
             held_out.score(policy, 0)
@@ -148,12 +135,24 @@ def _phase(session: Session, cycle: int, name: str) -> Iterator[None]:
 
 
 @dataclass(frozen=True)
-class _Run(Rollouts):
+class _Run(Opened):
     """The steps of a cycle. Each reads and writes files, so that any cycle can be resumed."""
 
-    system: str | None
-    training: TrainSettings
-    objective: Objective
+    def meet_teacher(self, policy: Policy) -> None:
+        """What a teacher does on the engines before the first cycle. In short cycles it answers
+        all problems of the run now, since the engines could not change models at every step."""
+        if self.objective.teacher:
+            run = self.problems, self.run_id, self.output
+            compare_teacher(self.session, self.objective.teacher, policy, *run)
+        elif (
+            self.teacher
+            and self.rules.problems_per_cycle
+            and isinstance(self.teacher.model, Policy)
+        ):
+            cycles = map(self.epochs.problems_of, range(1, self.rules.cycles + 1))
+            problems = {each.problem_id: each for some in cycles for each in some}
+            right = len(self.teacher.completions([*problems.values()], 0))
+            self.session.report.say(f"raft: the teacher solves {right} of {len(problems)} problems")
 
     def learn(self, policies: Policies, cycle: int, clock: StageTimer, began: float) -> None:
         """Samples, selects and trains, or skips the cycle if it has nothing to learn from."""
@@ -177,7 +176,9 @@ class _Run(Rollouts):
             clock.note("saved_to_first_token", first - saved_at)
 
     def keep_best(self, policy: Policy, cycle: int) -> Selection:
-        selection = self._select(cycle)
+        selection, problems = self._select(cycle), self.epochs.problems_of(cycle)
+        if self.teacher:
+            selection = taught(self.session, self.teacher, selection, problems)
         counts = selection.summary()
         self.session.report.detail(
             f"raft cycle {cycle}: {counts['share_above_threshold']:.0%} of {selection.samples} "
@@ -195,7 +196,6 @@ class _Run(Rollouts):
                 f"{', '.join(map(str, selection.earlier.unreadable))}: it cannot be read"
             )
         self.session.report.result(f"{selection.kept} kept")
-        problems = self.epochs.problems_of(cycle)
         counted = selection.judged, selection.solved
         rates = difficulty.record_rates(
             self.output, cycle, problems, *counted, policy.digest, is_new=self.rates.has_added
@@ -266,6 +266,13 @@ class _Run(Rollouts):
         learned = f"that {_reach(chosen)}"
         if not self.objective.best_only:
             learned = f"the wrong ones too ({chosen.objective})"
+        if chosen.teacher:
+            name = chosen.teacher_model or (
+                "a served model" if is_served(chosen.teacher) else Path(chosen.teacher).name
+            )
+            learned += f", with {name} as the teacher"
+        if chosen.use_references:
+            learned += ", and references"
         update_policy(
             self.session,
             policy,
@@ -333,67 +340,6 @@ def _reach(chosen: RaftSettings) -> str:
     if chosen.reward_threshold is None:
         return "pass their tests, or compile where there are none"
     return f"reach a reward of {chosen.reward_threshold:g}"
-
-
-def _open(session: Session, policy: Policy, output: Path, fresh: bool) -> _Run:
-    settings = session.settings if fresh else as_begun(session.settings, output)
-    chosen = settings.raft
-    problems, excluded = choose_problems(
-        chosen, settings.language, begun=None if fresh else begun_with(output)
-    )
-    if visible := visible_warning(filter(settings.verify.tests, problems)):
-        session.report.say(f"raft: warning: {visible}")
-    sampling, training = raft_sampling(settings), raft_training(settings)
-    check_trainable(policy, training)
-    if chosen.problems_per_cycle:
-        warmup_steps(chosen.cycles, training)  # raises before anything is sampled
-    check_judges(session, problems)
-    system = policy.system_prompt(settings.system)
-    # All that determines the samples of every cycle; the number of cycles may grow.
-    identity: Identity = {
-        "what": "raft",
-        "problems": prompts_digest(problems),
-        "policy": policy.identity,
-        "seed": settings.seed,
-        "system": system,
-        "sampling": identity_of(sampling),
-        "selection": {
-            **chosen.model_dump(include=_ALWAYS_IDENTITY),
-            **identity_of(chosen, _ALWAYS_IDENTITY | _NO_IDENTITY),
-        },
-        "verify": settings.verify.judging(),
-        "train": identity_of(training, NOT_LEARNED),
-    }
-    if chosen.objective != "raft":
-        identity["objective"] = contents_of(chosen.objective)
-    source = chosen.history
-    history = difficulty.read_history(source, problems, output) if source else None
-    if history:
-        identity["history"] = history.digest
-        session.report.say(
-            f"raft: {len(history.rates)} pass rates from {source}; left out are those of "
-            f"{history.changed} problems that have changed and {history.unknown} not in this run"
-        )
-    if excluded:
-        identity["excluded"] = excluded
-        session.report.say(f"raft: {excluded} problems left out, as {chosen.exclude} says")
-    if exposed := sum(problem.judge == "program" for problem in problems):
-        session.report.say(
-            f"raft: {exposed} problems have judge 'program', where an answer shares a process with "
-            "its tests and can redefine what they assert with: rewards may be earned unsolved"
-        )
-    run_id = open_run(output, identity, fresh, {"weights": policy.digest})
-    if corrupt := difficulty.repair_rates(output):
-        session.report.say(
-            f"raft: {corrupt} pass rates in {output / difficulty.PASS_RATES} cannot be read and "
-            "are left out; those problems count as not measured then"
-        )
-    if history:
-        difficulty.record_history(output, history)
-    save_settings(settings, output)
-    write_problems(output, problems)
-    objective = raft_objective(chosen, sampling)
-    return _Run(session, chosen, problems, sampling, run_id, output, system, training, objective)
 
 
 def _list(counts: dict[str, int]) -> str:

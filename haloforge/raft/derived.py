@@ -7,7 +7,7 @@ from haloforge.config.raft import RaftSettings
 from haloforge.errors import InputError
 from haloforge.rollout.settings import Sampling, sampling_of
 from haloforge.store.run import FIRST_DEFAULTS, stored_identity
-from haloforge.train.objectives import Objective, find_objective
+from haloforge.train.objectives import Distill, Objective, find_objective
 from haloforge.train.settings import TrainSettings
 
 
@@ -39,6 +39,8 @@ def raft_objective(chosen: RaftSettings, sampling: Sampling) -> Objective:
     objective = kind(sampling.temperature if as_sampled else 1.0, sampling.most_tokens)
     if sampling.logprobs and sampling.top_p == 1 and not sampling.top_k:
         objective.sampled_at = sampling.temperature or None
+    if isinstance(objective, Distill):
+        objective.reward_weight = chosen.distill_reward_weight
     return objective
 
 

@@ -63,6 +63,8 @@ class Selection:
     repairs: int = 0
     repaired: int = 0
     kept_repairs: int = 0
+    taught: int = 0
+    """The completions of a teacher, and references, that are trained on."""
 
     @property
     def faults(self) -> str:
@@ -73,7 +75,7 @@ class Selection:
     @property
     def rows(self) -> int:
         """Number of samples to train on."""
-        return self.kept + self.kept_repairs + self.earlier.kept
+        return self.kept + self.kept_repairs + self.earlier.kept + self.taught
 
     def summary(self) -> dict[str, Any]:
         """The counts as plain values for JSON; shares are fractions of all samples."""
@@ -149,7 +151,7 @@ def select(
     candidates = scan.candidates.arrays()
     candidates["weight"] = _weights(candidates, objective, scan.has_tests)
     solved = sum((each.solved for each in later), scan.solved)
-    kept = _choose(candidates, scan, solved, rules, objective.best_only)
+    kept = _choose(candidates, scan, solved, rules, objective)
     own = {name: column[kept] for name, column in candidates.items()}
     is_first = own["attempt"] == 1
     room = None if rules.max_train_samples is None else rules.max_train_samples - len(kept)
@@ -221,12 +223,12 @@ def _custom(rewards: Array, custom: Array, objective: Objective) -> Array:
 
 
 def _choose(
-    candidates: Columns, scan: Scan, solved: Array, rules: RaftSettings, best_only: bool
+    candidates: Columns, scan: Scan, solved: Array, rules: RaftSettings, objective: Objective
 ) -> Array:
     """Indices of the candidates to train on, best first; counts in `scan` what each rule drops of
     the first answers. `solved` counts those that solve their problem with the repairs."""
     problem, reward, draw = candidates["problem"], candidates["reward"], candidates["draw"]
-    is_first = candidates["attempt"] == 1
+    is_first, best_only = candidates["attempt"] == 1, objective.best_only
     kept = np.lexsort((candidates["index"], -reward, candidates["form"]))
 
     def drop(rule: str, mask: Array) -> None:
@@ -247,8 +249,9 @@ def _choose(
         drop("not_in_top", _place_in_group(problem[kept]) >= top[problem[kept]])
         if rules.max_per_problem is not None:
             drop("over_cap", _place_in_group(problem[kept]) >= rules.max_per_problem)
-    drop("cut_off", candidates["cut_off"][kept] == 1)
-    drop("no_advantage", candidates["weight"][kept] == 0)
+    if not objective.has_teacher:  # a teacher has something to say about every token
+        drop("cut_off", candidates["cut_off"][kept] == 1)
+        drop("no_advantage", candidates["weight"][kept] == 0)
     # Without `best_only` the order is random, as `max_train_samples` may not prefer good answers.
     kept = kept[np.lexsort((draw[kept], -reward[kept] * best_only))]
     if rules.max_train_samples is not None:

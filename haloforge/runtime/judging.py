@@ -63,8 +63,14 @@ def judge_stored(
     def judged() -> JudgedRows:
         fleet = session.fleet
         stored = StoredSamples(rows(), fleet.max_actors)
-        samples = stored.dataset()
-        for each in judged_rows(settings, fleet, samples, problems, title, session=session):
+        samples, pool = stored.dataset(), session.verifier_pool
+        if pool and pool.settings == settings:  # they hold the CPUs that new ones would need
+            staying = pool.verifiers(fleet, settings.own())
+            tables = judged_tables(settings, fleet, samples, problems, title, staying=staying)
+            judging = rows_in(tables)
+        else:
+            judging = judged_rows(settings, fleet, samples, problems, title, session=session)
+        for each in judging:
             stored.judged()
             yield each
 

@@ -287,10 +287,13 @@ class Session:
             wanted = self._swap(policy).settings
             if wanted.policy_swap == "lora" or self._rollout.dtype not in (wanted.dtype, "float32"):
                 return False
-        return started_on.digest == base.digest or (
-            same_form(started_on, base)
-            and end_of_turn_ids(self.tokenizer(started_on)) == end_of_turn_ids(self.tokenizer(base))
-        )
+        if started_on.digest == base.digest:
+            return True
+        if not same_form(started_on, base):
+            return False
+        # The engines keep their tokenizer, and would decode another vocabulary into nonsense.
+        old, new = self.tokenizer(started_on), self.tokenizer(base)
+        return end_of_turn_ids(old) == end_of_turn_ids(new) and old.get_vocab() == new.get_vocab()
 
     def _swap(self, policy: Policy) -> Swap:
         """How engines should load `policy`."""

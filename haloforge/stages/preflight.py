@@ -12,6 +12,8 @@ from haloforge.raft.difficulty import read_history
 from haloforge.runtime.toolchains import check_problems
 from haloforge.schema import Problem
 from haloforge.store.layout import IDENTITY
+from haloforge.store.storage import is_served
+from haloforge.tasks.answered import reference_answer
 from haloforge.tasks.keys import question_digest, question_of
 from haloforge.tasks.measured import eval_settings, problems_to_measure, read_source, with_protocol
 from haloforge.tasks.notes import say_once
@@ -36,8 +38,12 @@ def check_raft(settings: Settings) -> int:
     for name in (settings.raft.checkpoint, settings.model):
         if name is not None:
             check_model(name)
+    if settings.raft.teacher and not is_served(settings.raft.teacher):
+        check_model(settings.raft.teacher)
     begun = begun_with(Path(settings.raft.output))
     problems = choose_problems(settings.raft, settings.language, begun=begun).problems
+    if settings.raft.use_references and not any(map(reference_answer, problems)):
+        raise InputError(f"raft.use_references: no problem in {settings.raft.prompts} has one")
     for problem in problems:
         if problem.prefix is not None:
             raise InputError(

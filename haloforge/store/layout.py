@@ -53,6 +53,8 @@ BEST, BEST_RECORD = "best", "best.json"
 """A link to the adapter with the best held-out score, and the same as a file."""
 OPTIMIZER = "optimizer"
 """The folder of the optimizer's state after a cycle, in the cycle's folder."""
+TEACHER = "teacher"
+"""The folder of a teacher's samples, in that of a cycle or of the run."""
 SKIPPED = "skipped.json"
 """Marks the folder of a cycle that had nothing to learn from, and so has no adapter."""
 _CYCLE = re.compile(r"cycle_([1-9]\d{0,5})(?:_final(?:\.training)?)?")

@@ -32,6 +32,11 @@ _KEYS_IN = {
 }
 
 
+def is_served(model: str) -> bool:
+    """Whether `model` is the address of a server, and not a name, a folder or a bucket."""
+    return model.lower().startswith(("http://", "https://"))
+
+
 def check_address(location: str) -> None:
     """Raises InputError for an address with credentials in it, without repeating them: runs store
     and show their addresses."""

@@ -51,6 +51,13 @@ def reference_conversations(problems: Iterable[Problem], language: str) -> list[
     ]
 
 
+def reference_answer(problem: Problem) -> str | None:
+    """The reference in the problem's language as a completion, if there is one."""
+    language = problem.language or next(iter(problem.reference), "")
+    reference = problem.reference.get(language)
+    return None if reference is None else _as_answer(reference, problem, language)
+
+
 def _as_answer(reference: str, problem: Problem, language: str) -> str:
     if len(problem.solution_files) > 1:  # it has a block for each file already
         return reference

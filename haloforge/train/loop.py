@@ -21,6 +21,7 @@ import torch.distributed
 from haloforge.errors import HaloforgeError, InfraError, InputError, TrainerMemoryError
 from haloforge.model.accelerator import choose_accelerator
 from haloforge.model.places import Places
+from haloforge.model.policy import Policy
 from haloforge.ray_internals import node
 from haloforge.store.layout import PROBE
 from haloforge.train.checkpoint import Checkpoint, Checkpoints, Position
@@ -137,7 +138,9 @@ class _Worker:
             self._resident = self._load(*job.sampler)  # which is what the engines had to have
             self._ratio = self._compare_some(job.objective.sampled_at)
             self._resident.destroy()
-        self._resident = resident or self._load(job.base_path, job.adapter_path)
+        self._resident = resident or self._load(
+            job.base_path, job.adapter_path, job.objective.teacher
+        )
         self._resident.wake()
         if known := self._resident.probe:
             self._probe_at_start = known.trained
@@ -155,11 +158,11 @@ class _Worker:
     def _engine(self) -> Any:
         return self._resident.engine
 
-    def _load(self, base: Path, adapter: Path | None) -> Resident:
+    def _load(self, base: Path, adapter: Path | None, teacher: Policy | None = None) -> Resident:
         """Loads the policy in these folders of the driver."""
         job, here = self._job, self._job.places.here
         folders = here(base), adapter and here(adapter)
-        return Resident(*folders, self._settings, job.deepspeed, job.probe)
+        return Resident(*folders, self._settings, job.deepspeed, job.probe, teacher)
 
     def run(self) -> Resident:
         """Trains, and tells the driver when all ranks are ready for the next job."""
@@ -267,7 +270,7 @@ class _Worker:
         """
         from haloforge.train.engine import GradientSums
 
-        engine = self._engine
+        engine, teacher = self._engine, self._resident.teacher
         mean_length = num_trained / len(self._plan.rows(step))
         objective = self._job.objective, self._reference, mean_length
         total, clipped = torch.zeros(2, dtype=torch.float64, device=engine.device)
@@ -276,7 +279,7 @@ class _Worker:
         for number, sequences in enumerate(micro_batches, 1):
             last = number == len(micro_batches)
             engine.set_gradient_accumulation_boundary(last)
-            loss = objective_sum(engine, self._examples, sequences, *objective, clipped)
+            loss = objective_sum(engine, self._examples, sequences, *objective, clipped, teacher)
             if last:
                 sums.put_back()
             engine.backward(loss * scale)

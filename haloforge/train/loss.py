@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import dataclass
 from functools import partial
 from math import log
 from typing import Any
@@ -13,6 +14,7 @@ import torch.nn.functional as F  # noqa: N812
 
 from haloforge.errors import InfraError
 from haloforge.model.scoring import score_tokens
+from haloforge.train.distillation import reverse_kl
 from haloforge.train.examples import Examples
 from haloforge.train.objectives import Objective
 from haloforge.train.prefixes import Forest, Tree
@@ -162,14 +164,19 @@ def objective_sum(
     reference: Reference | Drawn | OnPolicy | None,
     mean_length: float,
     clipped: torch.Tensor | None = None,
+    teacher: Any = None,
 ) -> torch.Tensor:
     """The loss of `objective`, summed over the trained tokens of `sequences`; divided by the number
     of those in the batch it is their part of the batch's loss. `mean_length` is the mean number of
     trained tokens of the batch's answers; `reference` is needed where the objective has a ratio.
     The number of tokens whose ratio is clipped, so that they have no gradient, is added to
-    `clipped`."""
+    `clipped`. With a `teacher` model, the divergence from it is added to the loss."""
     rows = [row for sequence in sequences for row in sequence]
-    p = token_logprobs(model, examples, sequences, objective.temperature)
+    divergence: torch.Tensor | float = 0.0
+    if teacher is not None and rows:
+        p, divergence = _distilled(model, teacher, examples, sequences, objective.temperature)
+    else:
+        p = token_logprobs(model, examples, sequences, objective.temperature)
     if not rows:
         return p.sum()
     lengths = torch.from_numpy(examples.num_trained[rows]).to(p.device)
@@ -187,7 +194,7 @@ def objective_sum(
         # Clipping does not bound the ratio of a wrong answer, so the reference is moved up.
         excess = (pool(p.detach() - o) - log(_MAX_CORRECTION)).clamp(min=0)
         o = o + excess / pool(torch.ones_like(o))
-    loss = objective.loss(p, o, weights[answer], answer) * correction
+    loss = objective.loss(p, o, weights[answer], answer) * correction + divergence
     return (loss * objective.share(lengths[answer], mean_length)).sum()
 
 
@@ -203,9 +210,44 @@ def token_logprobs(
     if not sequences:  # ZeRO's collectives need a forward and backward pass of every worker
         idle = torch.zeros((1, 1), dtype=torch.long, device=model.device)
         return model(input_ids=idle).logits.float().flatten()[:0]
+    return _logits(model, examples, sequences).logprobs(temperature)
+
+
+@dataclass
+class _Logits:
+    """`values`, [M, vocabulary], predict the N `targets`. `rows` has the row of each target if
+    several share one, and is None if M is N."""
+
+    values: torch.Tensor
+    targets: torch.Tensor
+    rows: torch.Tensor | None = None
+
+    def logprobs(self, temperature: float = 1.0) -> torch.Tensor:
+        """Those of the targets, in fp32. It uses up `values`, which take as much memory."""
+        logits = self.values.float()
+        del self.values
+        if temperature != 1:
+            logits = logits / temperature
+        if self.rows is None:
+            return -F.cross_entropy(logits, self.targets, reduction="none")
+        return logits.log_softmax(-1)[self.rows, self.targets]
+
+
+def _distilled(
+    model: Any, teacher: Any, examples: Examples, sequences: list[list[int]], temperature: float
+) -> tuple[torch.Tensor, torch.Tensor]:
+    """The log-probabilities of the trained tokens, and the divergence from `teacher` at each."""
+    with torch.no_grad():
+        taught = _logits(teacher, examples, sequences).values
+    own = _logits(model, examples, sequences)
+    divergence = reverse_kl(own.values, taught, temperature)
+    return own.logprobs(temperature), divergence if own.rows is None else divergence[own.rows]
+
+
+def _logits(model: Any, examples: Examples, sequences: list[list[int]]) -> _Logits:
     if isinstance(sequences[0], Tree):
         trees = [[examples.row(row) for row in tree] for tree in sequences]
-        return _forest_logprobs(model, Forest.of(trees), temperature)
+        return _forest_logits(model, Forest.of(trees))
     packed = pack(examples, sequences)
     tokens_BT, positions_BT, targets_BT = (  # noqa: N806
         torch.from_numpy(array).to(model.device) for array in packed
@@ -214,15 +256,11 @@ def token_logprobs(
     with _head_sees(model, predicting_BT):
         # With a cache transformers takes the sequence for one row.
         output = model(input_ids=tokens_BT, position_ids=positions_BT, use_cache=False)
-    logits = output.logits[0].float()  # [N, vocabulary]
-    del output  # its logits take as much memory
-    if temperature != 1:
-        logits = logits / temperature
-    return -F.cross_entropy(logits, targets_BT[predicting_BT], reduction="none")
+    return _Logits(output.logits[0], targets_BT[predicting_BT])
 
 
-def _forest_logprobs(model: Any, forest: Forest, temperature: float = 1.0) -> torch.Tensor:
-    """As `token_logprobs`. A token that several rows continue gets its logits once."""
+def _forest_logits(model: Any, forest: Forest) -> _Logits:
+    """A token that several rows continue gets its logits once."""
     sources, of_target = np.unique(forest.sources, return_inverse=True)
     predicting = np.zeros(forest.tokens.shape, np.bool_)
     predicting.flat[sources] = True
@@ -236,11 +274,7 @@ def _forest_logprobs(model: Any, forest: Forest, temperature: float = 1.0) -> to
         output = model(
             input_ids=tokens, position_ids=positions, attention_mask=mask, use_cache=False
         )
-    logits = output.logits[0].float()
-    del output
-    if temperature != 1:
-        logits = logits / temperature
-    return logits.log_softmax(-1)[rows, targets]
+    return _Logits(output.logits[0], targets, rows)
 
 
 def pack(examples: Examples, sequences: list[list[int]]) -> tuple[Any, Any, Any]:
@@ -325,7 +359,7 @@ def trees_are_exact(engine: Any, text: Sequence[int] = ()) -> bool:
             torch.tensor(score_tokens(engine, np.concatenate(parts).tolist())[-size:])
             for parts in ([prompt, second], [prompt, first, second])
         )
-        shared = _forest_logprobs(engine, Forest.of([tree]))[-size:].cpu()
+        shared = _forest_logits(engine, Forest.of([tree])).logprobs()[-size:].cpu()
     except torch.OutOfMemoryError:
         raise
     except (RuntimeError, ValueError, TypeError, IndexError, AssertionError):

@@ -18,6 +18,8 @@ if TYPE_CHECKING:
     import numpy as np
     from torch import Tensor
 
+    from haloforge.model.policy import Policy
+
     Array = np.ndarray[Any, Any]
 
 
@@ -36,6 +38,9 @@ class Objective:
     are graduated for the others."""
     has_ratio = True
     """The loss uses `o`, so samples need their token ids and log-probabilities."""
+    has_teacher = False
+    """The loss adds the divergence from `teacher`, so every sample is trained on."""
+    teacher: "Policy | None" = None
     clip = (0.8, 1.2)
     sampled_at: float | None = None
     """Without a ratio, the temperature of the log-probabilities that samples have, if they do: some
@@ -140,6 +145,20 @@ class MaxRl(Objective):
         return 1.0
 
 
+class Distill(Grpo):
+    """On-policy distillation (Agarwal et al., arXiv 2306.13649): the reverse KL divergence over the
+    whole vocabulary at each sampled token, as in TRL, plus GRPO's loss times `reward_weight`."""
+
+    has_teacher = True
+    reward_weight = 0.0
+
+    def advantages(self, rewards: "Array") -> "Array":
+        return self.reward_weight * super().advantages(rewards)
+
+    def share(self, length: "Tensor", mean_length: float) -> float:
+        return 1.0
+
+
 OBJECTIVES: dict[str, type[Objective]] = {
     "raft": Raft,
     "raft++": RaftPlusPlus,
@@ -148,6 +167,7 @@ OBJECTIVES: dict[str, type[Objective]] = {
     "dr-grpo": DrGrpo,
     "rloo": Rloo,
     "maxrl": MaxRl,
+    "distill": Distill,
 }
 RAFT = Raft()
 

@@ -93,7 +93,8 @@ def _state(job: TrainJob, scaling: ScalingConfig, weights: Path, moments: Path |
     base = job.base_path if job.settings.use_lora else None
     settings = job.settings.model_dump(exclude=_READ_AT_EACH_STEP)
     workers = scaling.num_workers, scaling.resources_per_worker, job.threads
-    return files, base, settings, workers, job.deepspeed, job.probe, job.objective.has_ratio
+    objective = job.objective.has_ratio, job.objective.teacher and job.objective.teacher.digest
+    return files, base, settings, workers, job.deepspeed, job.probe, objective
 
 
 class _Run:

@@ -7,7 +7,10 @@ from typing import Any
 
 import torch
 
+from haloforge.model.places import on_this_node
+from haloforge.model.policy import Policy
 from haloforge.model.probe import Probe
+from haloforge.train.distillation import load_teacher
 from haloforge.train.loss import rows_stay_apart, trees_are_exact
 from haloforge.train.settings import TrainSettings
 
@@ -17,7 +20,7 @@ class Resident:
 
     `packs` says that rows may be concatenated, `shares` that they may form prefix trees, which is
     tried on the tokens in `text`. `probe` is that of the last training that this engine has
-    finished.
+    finished. A `teacher` reads the same sequences as the policy, so it has a say in both.
     """
 
     def __init__(
@@ -27,12 +30,22 @@ class Resident:
         settings: TrainSettings,
         deepspeed: Mapping[str, Any],
         text: Sequence[int],
+        teacher: Policy | None = None,
     ) -> None:
         from haloforge.train.engine import start_engine
 
         self.engine = start_engine(base, adapter, settings, deepspeed)
-        self.packs = self._on_all_ranks(rows_stay_apart(self.engine))
-        self.shares = self.packs and self._on_all_ranks(trees_are_exact(self.engine, text))
+        self.teacher: Any = None
+        if teacher is not None:
+            here = on_this_node(teacher)
+            self.teacher = load_teacher(here.base.path, here.adapter, settings, self.engine.device)
+        models = [each for each in (self.engine, self.teacher) if each is not None]
+        self.packs = self._on_all_ranks(all(map(rows_stay_apart, models)))
+        self.shares = self.packs and self._on_all_ranks(
+            all(trees_are_exact(each, text) for each in models)
+        )
+        if self.teacher is not None:
+            self.teacher.eval()  # the two trials end in training mode
         self.probe: Probe | None = None
         self._on_host: dict[torch.nn.Parameter, torch.Tensor] = {}
 
@@ -44,7 +57,8 @@ class Resident:
     def rest(self) -> None:
         """Leaves the GPU to an engine: only the adapter and its optimizer stay there. The frozen
         weights are copied to the host once, as they never change. Not for ZeRO 3."""
-        for weight in self.engine.module.parameters():
+        teachers = () if self.teacher is None else self.teacher.parameters()
+        for weight in (*self.engine.module.parameters(), *teachers):
             if not weight.requires_grad:
                 if weight not in self._on_host:
                     self._on_host[weight] = weight.data.to("cpu", copy=True)

@@ -11,11 +11,11 @@ import tempfile
 import time
 from pathlib import Path
 
+from haloforge.client.answers import Answers
+from haloforge.client.asking import ask
+from haloforge.client.backends import Backend
 from haloforge.config.generate import GenerateSettings
 from haloforge.console.progress import Report
-from haloforge.data.generate.answers import Answers
-from haloforge.data.generate.asking import ask
-from haloforge.data.generate.backends import Backend
 from haloforge.data.generate.slots import messages, slots
 from haloforge.data.generate.topic import find_topic
 

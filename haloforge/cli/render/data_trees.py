@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 if TYPE_CHECKING:
-    from haloforge.data.generate.asking import RequestCounts
+    from haloforge.client.asking import RequestCounts
     from haloforge.data.generate.generate import Cost, Plan
     from haloforge.data.generate.keeping import Kept
     from haloforge.data.prepare import Prepared

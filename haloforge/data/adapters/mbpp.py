@@ -24,7 +24,7 @@ from haloforge.tasks.forms.adapter import (
 from haloforge.tasks.forms.fields import text, texts, wrong
 from haloforge.tasks.showing import asserts_of, hidden_names, shown_asserts, with_names_shown
 from haloforge.tasks.suites.evalplus import mbpp_plus
-from haloforge.tasks.suites.mbpp import TASK, TEST_IDS
+from haloforge.tasks.suites.mbpp import TASK, TEST_IDS, VALIDATION_IDS
 from haloforge.tasks.suites.protocol import INSTRUCT
 from haloforge.verify.extract import names_called
 
@@ -39,7 +39,7 @@ RELEASE = shape(
 SPLITS = {
     "prompt": range(1, 11),
     "test": TEST_IDS,
-    "validation": range(511, 601),
+    "validation": VALIDATION_IDS,
     "train": range(601, 975),
 }
 """The tasks of each split (section 2.1 of the paper, and the authors' README)."""

@@ -16,7 +16,7 @@ from typing import Any
 
 import numpy as np
 
-from haloforge.data.generate.answers import Answers
+from haloforge.client.answers import Answers
 from haloforge.data.generate.probes import Judge, failures, passed_by_probes
 from haloforge.data.generate.reading import Rejected, read_answer
 from haloforge.data.generate.slots import Slot, slots

@@ -9,7 +9,7 @@ import json
 import re
 from typing import Any, NamedTuple
 
-from haloforge.data.generate.answers import CUT_OFF, Answer
+from haloforge.client.answers import CUT_OFF, Answer
 from haloforge.data.generate.slots import Slot
 from haloforge.data.generate.topic import Topic
 from haloforge.errors import InputError

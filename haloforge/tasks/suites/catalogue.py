@@ -1,7 +1,8 @@
 """The suites: what each is, where its data comes from, and how its rows become problems."""
 
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import partial
 
 from haloforge.files.rows import Row
 from haloforge.languages import LANGUAGES
@@ -10,7 +11,7 @@ from haloforge.schema import Problem
 from haloforge.tasks.suites.evalplus import humaneval_plus, mbpp_plus
 from haloforge.tasks.suites.humaneval import humaneval
 from haloforge.tasks.suites.livecodebench import livecodebench
-from haloforge.tasks.suites.mbpp import mbpp
+from haloforge.tasks.suites.mbpp import VALIDATION_IDS, mbpp
 from haloforge.tasks.suites.multipl_e import multipl_e
 from haloforge.tasks.suites.protocol import BASE, INSTRUCT, Protocol, Style
 
@@ -43,6 +44,11 @@ class Suite:
     protocol: Protocol | None = None
     """The official one; None where there is only haloforge's own."""
 
+    @property
+    def download(self) -> str | None:
+        """The name of its data's file, if `origin` is the address of that file itself."""
+        return self.origin.rpartition("/")[2] if self.origin.endswith((".jsonl", ".gz")) else None
+
 
 _RELEASES = "https://github.com/evalplus/{0}_release/releases/download/{1}/{2}.jsonl.gz"
 _GOOGLE = "https://raw.githubusercontent.com/google-research/google-research/master/mbpp/mbpp.jsonl"
@@ -57,6 +63,21 @@ _AS_EVALPLUS = Protocol(
     "takes; 4 GiB",
     max_tokens=768,
     base_tests=True,
+)
+_MBPP = Suite(
+    name="mbpp",
+    title="MBPP, test split",
+    version="full, tasks 11 to 510",
+    licence="CC-BY-4.0",
+    origin=_GOOGLE,
+    files=("mbpp.jsonl",),
+    adapt=mbpp,
+    protocol=Protocol(
+        harness="lm-evaluation-harness, task mbpp 1.0; chat models as the authors' README has it",
+        answer="a base model's text as it stands; of a chat the block that fits the tests best",
+        limits="verify.run_wall_s for all tests",
+        max_tokens=256,
+    ),
 )
 
 
@@ -112,21 +133,13 @@ _ALL = (
         sha256="42526ec0e7d5f3ee0b06d6ced98f8c8bae3d76519151bfb3d36f79010645bd7f",
         protocol=_AS_EVALPLUS,
     ),
-    Suite(
-        name="mbpp",
-        title="MBPP, test split",
-        version="full, tasks 11 to 510",
-        licence="CC-BY-4.0",
-        origin=_GOOGLE,
-        files=("mbpp.jsonl",),
-        adapt=mbpp,
-        protocol=Protocol(
-            harness="lm-evaluation-harness, task mbpp 1.0; chat models as the authors' README "
-            "has it",
-            answer="a base model's text as it stands; of a chat the block that fits the tests best",
-            limits="verify.run_wall_s for all tests",
-            max_tokens=256,
-        ),
+    _MBPP,
+    replace(
+        _MBPP,
+        name="mbpp-validation",
+        title="MBPP, validation split",
+        version="full, tasks 511 to 600",
+        adapt=partial(mbpp, ids=VALIDATION_IDS),
     ),
     Suite(
         name="mbpp-plus",

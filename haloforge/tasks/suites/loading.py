@@ -1,13 +1,17 @@
-"""Loads the problems of a suite from its data on this machine."""
+"""Loads the problems of a suite from its data, which is downloaded if it is a single file."""
 
 import gzip
 import hashlib
+import os
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from datetime import date
 from difflib import get_close_matches
 from functools import cached_property
+from http.client import HTTPException
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
+from urllib.request import urlopen
 
 from pydantic import ValidationError
 
@@ -18,6 +22,7 @@ from haloforge.files.streams import read_file
 from haloforge.schema import Problem
 from haloforge.store.cache import cache_folder
 from haloforge.store.machine import in_package
+from haloforge.tasks.notes import say_once
 from haloforge.tasks.suites.catalogue import SUITES, Suite
 from haloforge.tasks.suites.protocol import OFFICIAL, Style
 
@@ -26,6 +31,7 @@ if TYPE_CHECKING:
 
 PREFIX = "suite/"
 """Marks a source of problems as a suite."""
+_SILENT_S, _GZIP = 20, b"\x1f\x8b"
 
 
 class SuiteProblems(NamedTuple):
@@ -59,6 +65,8 @@ def load_suite(suite: Suite, style: Style, chosen: "BenchmarkSettings") -> Suite
     Raises InputError for data that is missing, with where to get it, that is of another version or
     cannot be read; for a style that the suite does not have, and for dates without problems.
     """
+    if suite.download and not chosen.data_dir:
+        _download(suite, cache_folder() / "suites" / suite.name / suite.download)
     reader = _reader(suite, style, chosen)
     described = {"source": suite.title, "license": suite.licence}
     problems = {
@@ -106,6 +114,19 @@ class Reader:
                 while data := handle.read(2**20):
                     sha.update(data)
         return sha.hexdigest()
+
+
+def _download(suite: Suite, path: Path) -> None:
+    """Fetches the suite's file if its folder has no data. If that fails, the data stays missing."""
+    if find([path.parent], suite.files):
+        return
+    say_once(f"suite '{suite.name}': downloading {suite.origin}")
+    with suppress(OSError, HTTPException), urlopen(suite.origin, timeout=_SILENT_S) as reply:
+        content = reply.read()
+        if content.startswith((b"{", _GZIP)):  # and not the page of a proxy
+            path.parent.mkdir(parents=True, exist_ok=True)
+            (partial := path.with_name(f".{os.getpid()}.tmp")).write_bytes(content)
+            partial.replace(path)
 
 
 def _reader(suite: Suite, style: Style, chosen: "BenchmarkSettings") -> Reader:

@@ -8,7 +8,7 @@ from haloforge.schema import Problem
 from haloforge.tasks.suites.protocol import INSTRUCT, Style
 from haloforge.verify.function.candidate import OWN_IMPORTS
 
-TEST_IDS = range(11, 511)
+TEST_IDS, VALIDATION_IDS = range(11, 511), range(511, 601)
 SHOT_IDS = (2, 3, 4)
 """The problems in the few-shot prompt of base models."""
 TASK = (
@@ -18,15 +18,17 @@ TASK = (
 BEGIN, DONE = "\n[BEGIN]\n", "\n[DONE]"
 
 
-def mbpp(rows: Iterable[Row], style: Style, official: bool = False) -> Iterator[Problem]:
-    """The problems of `TEST_IDS`, judged by the asserts in their prompts.
+def mbpp(
+    rows: Iterable[Row], style: Style, official: bool = False, ids: range = TEST_IDS
+) -> Iterator[Problem]:
+    """The problems with these `ids`, judged by the asserts in their prompts.
 
     Base models get three examples, and answer between `[BEGIN]` and `[DONE]`. Chat models get the
     task alone, without these marks.
     """
     by_id = {row["task_id"]: row for row in rows}
     shots = "" if style == INSTRUCT else _shots(by_id)
-    for task_id in sorted(by_id.keys() & TEST_IDS):
+    for task_id in sorted(by_id.keys() & ids):
         row = by_id[task_id]
         prompt = {"prefix": f"{shots}{_task(row)}{BEGIN}", "answer_start": "", "stop": [DONE]}
         yield Problem.model_validate(

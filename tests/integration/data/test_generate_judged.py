@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from haloforge.data.generate.answers import Answer, Answers
+from haloforge.client.answers import Answer, Answers
 from haloforge.data.generate.keeping import Wanted, keep
 from haloforge.data.generate.probes import probes
 from haloforge.data.generate.topic import Topic, find_topic

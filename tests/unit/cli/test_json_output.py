@@ -113,8 +113,8 @@ def test_what_generating_would_cost(tmp_path):
 
 
 def test_what_was_generated(tmp_path):
+    from haloforge.client.asking import RequestCounts
     from haloforge.config import load_settings
-    from haloforge.data.generate.asking import RequestCounts
     from haloforge.data.generate.generate import plan
     from haloforge.data.generate.keeping import Kept
 

@@ -15,10 +15,10 @@ from aiohttp import web
 from click.testing import CliRunner
 
 from haloforge.cli.data import data_group
+from haloforge.client.answers import Answer, Answers
 from haloforge.config import load_settings
 from haloforge.console.progress import Report
 from haloforge.data.generate import generate as command
-from haloforge.data.generate.answers import Answer, Answers
 from haloforge.data.generate.generate import Plan, generate, open_answers, plan
 from haloforge.data.generate.keeping import keep
 from haloforge.data.generate.slots import messages
@@ -69,7 +69,7 @@ def run(made):
 
 
 def test_killed_ten_times_it_ends_as_undisturbed(tmp_path, monkeypatch):
-    monkeypatch.setattr("haloforge.data.generate.asking._FIRST_WAIT_S", 0.01)
+    monkeypatch.setattr("haloforge.client.asking._FIRST_WAIT_S", 0.01)
     count = 240
     with ScriptedLLM(unsteady).serving() as llm:
         whole = planned(tmp_path / "whole", llm.url, count)

@@ -10,11 +10,11 @@ from contextlib import contextmanager
 import pytest
 from aiohttp import web
 
+from haloforge.client.answers import FILE, Answer, Answers
+from haloforge.client.asking import RequestCounts, ask
+from haloforge.client.backends import find_backend
+from haloforge.client.replies import pause_in
 from haloforge.console.progress import Report
-from haloforge.data.generate.answers import FILE, Answer, Answers
-from haloforge.data.generate.asking import RequestCounts, ask
-from haloforge.data.generate.backends import find_backend
-from haloforge.data.generate.replies import pause_in
 from haloforge.errors import InfraError, InputError, ResourceError
 from haloforge.schema import digest
 from tests.support.builders.generating import QUICK, asked, backend, requests

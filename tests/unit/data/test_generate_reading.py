@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from haloforge.data.generate.answers import Answer
+from haloforge.client.answers import Answer
 from haloforge.data.generate.reading import Rejected, read_answer
 from haloforge.data.generate.slots import Slot
 from haloforge.data.generate.topic import Topic

@@ -5,9 +5,9 @@ import json
 import pytest
 from aiohttp import web
 
+from haloforge.client.answers import Answers
+from haloforge.client.backends import backends, find_backend
 from haloforge.config.generate import GenerateSettings
-from haloforge.data.generate.answers import Answers
-from haloforge.data.generate.backends import backends, find_backend
 from haloforge.errors import InfraError, InputError, ResourceError
 from tests.support.builders.generating import QUICK, asked
 from tests.support.fakes.scripted_llm import ScriptedLLM, completion

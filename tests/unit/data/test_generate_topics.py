@@ -5,8 +5,8 @@ import time
 import pytest
 import yaml
 
-from haloforge.data.generate.answers import Answer, Answers
-from haloforge.data.generate.backends import ANY_KEY, ANY_URL, backends, find_backend
+from haloforge.client.answers import Answer, Answers
+from haloforge.client.backends import ANY_KEY, ANY_URL, backends, find_backend
 from haloforge.data.generate.generate import cost_line, expected
 from haloforge.data.generate.slots import messages, slots
 from haloforge.data.generate.topic import Rule, Topic, find_topic, topics

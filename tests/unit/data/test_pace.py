@@ -2,7 +2,7 @@
 
 import asyncio
 
-from haloforge.data.generate.pace import RateLimit, TokenBudget
+from haloforge.client.pace import RateLimit, TokenBudget
 
 
 class FakeClock:

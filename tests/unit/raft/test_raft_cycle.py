@@ -12,7 +12,7 @@ from haloforge.console.progress import Report
 from haloforge.errors import InputError
 from haloforge.model.bases import Base
 from haloforge.model.policy import Policy
-from haloforge.raft.cycle import _open, _Run
+from haloforge.raft.cycle import _Run
 from haloforge.raft.difficulty import PASS_RATES, record_rates
 from haloforge.raft.select import select
 from haloforge.raft.training_set import TrainingSet
@@ -41,7 +41,7 @@ def opened(folder, **raft):
     flags = {f"raft.{name}": value for name, value in raft.items()}
     settings = load_settings(None, {"raft.prompts": str(source), **flags})
     session = SimpleNamespace(settings=settings, report=Report(), observer=unobserved())
-    return _open(session, POLICY, folder / "run", fresh=False)
+    return _Run.open(session, POLICY, folder / "run", fresh=False)
 
 
 def test_what_is_always_solved_rests(tmp_path, capsys):

@@ -17,18 +17,18 @@ from urllib.request import getproxies, proxy_bypass
 
 from aiohttp import ClientError, ClientSession, ClientTimeout, TCPConnector
 
-from haloforge.config.generate import GenerateSettings
-from haloforge.console.progress import Stage
-from haloforge.data.generate.answers import Answer, Answers
-from haloforge.data.generate.backends import Backend
-from haloforge.data.generate.pace import RateLimit, TokenBudget
-from haloforge.data.generate.replies import (
+from haloforge.client.answers import Answer, Answers
+from haloforge.client.backends import Backend
+from haloforge.client.pace import RateLimit, TokenBudget
+from haloforge.client.replies import (
     FailedError,
     answer_in,
     clipped,
     prompt_tokens,
     read_reply,
 )
+from haloforge.config.generate import GenerateSettings
+from haloforge.console.progress import Stage
 from haloforge.errors import HaloforgeError, InfraError
 from haloforge.schema import Message
 

@@ -59,6 +59,8 @@ class Backend(BaseModel, extra="forbid", frozen=True):
     answer_tokens: int | None = Field(None, ge=64)
     in_flight: int = Field(16, ge=1)
     timeout_s: float = Field(600, gt=0)  # as long as the services' own clients wait
+    option: str = "--model"
+    """How the user names a model, for messages."""
 
     def api_key(self) -> str:
         """Raises InputError for a required key that is not set, and one that no header can hold."""
@@ -100,7 +102,7 @@ class Backend(BaseModel, extra="forbid", frozen=True):
         """How to choose another model, and the date of the names and prices known here."""
         dated = self.prices.keys() - {OTHERS}
         known = f"; names and prices here are of {self.priced}" if dated else ""
-        return f"--model names another{known}"
+        return f"{self.option} names another{known}"
 
     def completed(self, settings: GenerateSettings) -> GenerateSettings:
         """`settings` with this server's defaults where the user set none."""
@@ -117,13 +119,13 @@ def backends() -> dict[str, Backend]:
     return {name: Backend.model_validate(fields) for name, fields in known.items()}
 
 
-def find_backend(name: str, model: str | None) -> Backend:
+def find_backend(name: str, model: str | None, option: str = "--model") -> Backend:
     """The backend of that name or at that URL, with `model`: by default its own, else the first one
     that the server lists.
 
     Raises InputError for an unknown name, a URL with credentials, and a server that lists none.
     """
-    backend = backends().get(name) or _at(name)
+    backend = (backends().get(name) or _at(name)).model_copy(update={"option": option})
     return backend.model_copy(update={"model": model or backend.model or _first_model(backend)})
 
 
@@ -161,4 +163,6 @@ def _first_model(backend: Backend) -> str:
         why = str(getattr(error, "reason", error))
     except (IndexError, KeyError, TypeError, ValueError):
         why = "no list of models"
-    raise InputError(f"{backend.url}: lists no model ({why}); is it up? Or name one with --model")
+    raise InputError(
+        f"{backend.url}: lists no model ({why}); is it up? Or name one with {backend.option}"
+    )

@@ -12,8 +12,8 @@ from math import inf
 from time import time
 from typing import Any
 
-from haloforge.data.generate.answers import Answer
-from haloforge.data.generate.backends import Backend
+from haloforge.client.answers import Answer
+from haloforge.client.backends import Backend
 from haloforge.errors import HaloforgeError, InputError, ResourceError
 from haloforge.schema import Message
 

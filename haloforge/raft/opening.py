@@ -1,0 +1,118 @@
+"""Begins a RAFT run or finds it again: its problems, its settings and its identity."""
+
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Self
+
+from haloforge.config import save_settings
+from haloforge.model.policy import Policy
+from haloforge.raft import difficulty
+from haloforge.raft.derived import as_begun, raft_objective, raft_sampling, raft_training
+from haloforge.raft.rollouts import Rollouts
+from haloforge.raft.teacher import Teacher
+from haloforge.raft.teaching import teacher_of
+from haloforge.runtime.readiness import check_judges
+from haloforge.runtime.session import Session
+from haloforge.runtime.update import check_trainable
+from haloforge.store.problems_table import write_problems
+from haloforge.store.run import Identity, identity_of, open_run
+from haloforge.tasks.problems import begun_with, choose_problems, prompts_digest
+from haloforge.tasks.visible import visible_warning
+from haloforge.train.objectives import Objective, contents_of
+from haloforge.train.plan import warmup_steps
+from haloforge.train.settings import NOT_LEARNED, TrainSettings
+
+# In a run's identity even at their defaults, as the first release had them.
+_ALWAYS_IDENTITY = {"samples_per_prompt", "reward_threshold", "keep_top_percent"}
+# Not in it: in the identity by their contents instead, or without effect on the training data.
+_NO_IDENTITY = {
+    *("limit", "difficulty", "exclude", "prompts", "checkpoint", "history"),
+    *("temperature", "epochs", "learning_rate", "objective"),
+    *("output", "cycles", "min_samples", "eval_prompts", "eval_samples", "patience", "budget"),
+    *("overlap", "eval_every", "keep_adapters", "teacher", "teacher_model"),
+}
+
+
+@dataclass(frozen=True)
+class Opened(Rollouts):
+    """All that a run's cycles share. `teacher` writes completions, if anything does."""
+
+    system: str | None
+    training: TrainSettings
+    objective: Objective
+    teacher: Teacher | None = None
+
+    @classmethod
+    def open(cls, session: Session, policy: Policy, output: Path, fresh: bool) -> Self:
+        """Checks the inputs, and begins or resumes the run in `output`. Raises InputError if that
+        holds another run."""
+        settings = session.settings if fresh else as_begun(session.settings, output)
+        chosen = settings.raft
+        problems, excluded = choose_problems(
+            chosen, settings.language, begun=None if fresh else begun_with(output)
+        )
+        if visible := visible_warning(filter(settings.verify.tests, problems)):
+            session.report.say(f"raft: warning: {visible}")
+        sampling, training = raft_sampling(settings), raft_training(settings)
+        check_trainable(policy, training)
+        if chosen.problems_per_cycle:
+            warmup_steps(chosen.cycles, training)  # raises before anything is sampled
+        teacher = teacher_of(session, policy)
+        check_judges(session, problems)
+        system = policy.system_prompt(settings.system)
+        # All that determines the samples of every cycle; the number of cycles may grow.
+        identity: Identity = {
+            "what": "raft",
+            "problems": prompts_digest(problems),
+            "policy": policy.identity,
+            "seed": settings.seed,
+            "system": system,
+            "sampling": identity_of(sampling),
+            "selection": {
+                **chosen.model_dump(include=_ALWAYS_IDENTITY),
+                **identity_of(chosen, _ALWAYS_IDENTITY | _NO_IDENTITY),
+            },
+            "verify": settings.verify.judging(),
+            "train": identity_of(training, NOT_LEARNED),
+        }
+        if chosen.objective != "raft":
+            identity["objective"] = contents_of(chosen.objective)
+        if teacher is not None:
+            identity["teacher"] = teacher.digest
+        source = chosen.history
+        history = difficulty.read_history(source, problems, output) if source else None
+        if history:
+            identity["history"] = history.digest
+            session.report.say(
+                f"raft: {len(history.rates)} pass rates from {source}; left out are those of "
+                f"{history.changed} problems that have changed and {history.unknown} not in this "
+                "run"
+            )
+        if excluded:
+            identity["excluded"] = excluded
+            session.report.say(f"raft: {excluded} problems left out, as {chosen.exclude} says")
+        if exposed := sum(problem.judge == "program" for problem in problems):
+            session.report.say(
+                f"raft: {exposed} problems have judge 'program', where an answer shares a process "
+                "with its tests and can redefine what they assert with: rewards may be earned "
+                "unsolved"
+            )
+        run_id = open_run(output, identity, fresh, {"weights": policy.digest})
+        if corrupt := difficulty.repair_rates(output):
+            session.report.say(
+                f"raft: {corrupt} pass rates in {output / difficulty.PASS_RATES} cannot be read "
+                "and are left out; those problems count as not measured then"
+            )
+        if history:
+            difficulty.record_history(output, history)
+        save_settings(settings, output)
+        write_problems(output, problems)
+        objective = raft_objective(chosen, sampling)
+        writer = None
+        if objective.has_teacher and isinstance(teacher, Policy):
+            objective.teacher = teacher
+        elif teacher is not None or chosen.use_references:
+            writer = Teacher(session, teacher, problems, sampling, system, run_id, output)
+        return cls(
+            session, chosen, problems, sampling, run_id, output, system, training, objective, writer
+        )

@@ -1,0 +1,140 @@
+"""Samples that no engine of the run writes: those of an OpenAI-compatible server, or given ones."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+from typing import NamedTuple
+
+import ray
+
+from haloforge.client.answers import CUT_OFF, Answers
+from haloforge.client.asking import RequestCounts, ask
+from haloforge.client.backends import Backend, find_backend
+from haloforge.config.generate import GenerateSettings
+from haloforge.runtime.judging import StoredRows, Tally, judge_each
+from haloforge.runtime.session import Session
+from haloforge.schema import Message, Problem, Sample, digest, sample_id
+from haloforge.store.remote import saved
+from haloforge.store.shards import ShardWriter, committed_ids
+from haloforge.tasks.problems import answer_start
+from haloforge.verify.problems import SharedProblems
+from haloforge.verify.settings import VerifySettings
+
+
+class Wanted(NamedTuple):
+    """The sample with the index `position` for a problem, in a cycle of the run `run`."""
+
+    run: str
+    cycle: int
+    problem: Problem
+    position: int
+
+    @property
+    def sample_id(self) -> str:
+        return sample_id(self.run, self.cycle, self.problem.problem_id, self.position)
+
+    def sample(self, text: str, writer: str, tokens: int = 0, finish: str = "stop") -> Sample:
+        return Sample(
+            sample_id=self.sample_id,
+            problem_id=self.problem.problem_id,
+            cycle=self.cycle,
+            index=self.position,
+            completion=text.encode(errors="replace").decode(),
+            finish_reason=finish,
+            num_tokens=tokens,
+            logprob_sum=None,
+            policy=writer,
+            sampling="",
+        )
+
+
+@dataclass(frozen=True)
+class Server:
+    """A model behind an OpenAI-compatible address, and how it is asked."""
+
+    backend: Backend
+    settings: GenerateSettings
+
+    @classmethod
+    def at(cls, url: str, model: str | None, option: str, settings: GenerateSettings) -> "Server":
+        """`model`, which the user names with `option`, is by default the first that the server
+        lists. Raises InputError."""
+        backend = find_backend(url, model, option)
+        backend.api_key()  # raises for a key that cannot be sent
+        return cls(backend, backend.completed(settings))
+
+    @property
+    def digest(self) -> str:
+        """It leaves out the address, since a server may move while a run is stopped."""
+        return digest("served", self.backend.model)
+
+    def samples(
+        self,
+        session: Session,
+        wanted: Sequence[Wanted],
+        system: str | None,
+        folder: Path,
+        title: str,
+        spent: int = 0,
+    ) -> tuple[list[Sample], RequestCounts]:
+        """The `wanted` samples that the server gives. Each is logged in `folder` when it arrives,
+        and never asked for again. `spent` tokens of `generate.max_tokens` were used for other
+        folders. Raises what `ask` raises."""
+        cap, counts = self.settings.max_tokens, RequestCounts()
+        settings = self.settings.model_copy(update={"max_tokens": cap and cap - spent})
+        folder.mkdir(parents=True, exist_ok=True)
+        with Answers(folder) as log:
+            if missing := [each for each in wanted if each.sample_id not in log]:
+                requests = ((each.sample_id, _messages(each.problem, system)) for each in missing)
+                try:
+                    with session.report.stage(title, len(missing), "requests") as stage:
+                        counts = ask(self.backend, settings, requests, log, stage)
+                finally:
+                    saved(log.path)
+            answers = ((w, log.read(w.sample_id)) for w in wanted if w.sample_id in log)
+            return [
+                each.sample(
+                    answer.text,
+                    self.backend.model,
+                    answer.output_tokens,
+                    CUT_OFF if answer.finish == CUT_OFF else "stop",
+                )
+                for each, answer in answers
+            ], counts
+
+
+def _messages(problem: Problem, system: str | None) -> list[Message]:
+    """A chat server cannot continue an answer, so the user's turn shows how it begins."""
+    *before, last = problem.turns(system)
+    start = answer_start(problem).strip()
+    if start and start not in last["content"]:
+        closed = "\n```" if start.count("```") % 2 else ""
+        last = {**last, "content": f"{last['content']}\n\nBegin your answer with:\n{start}{closed}"}
+    return [*before, last]
+
+
+def judge_and_commit(
+    session: Session,
+    samples: Sequence[Sample],
+    problems: Mapping[str, Problem],
+    folder: Path,
+    title: str,
+    verify: VerifySettings,
+) -> None:
+    """Judges the `samples` that are not in `folder` yet, and commits them there. Raises what
+    `judge_each` raises."""
+    done = committed_ids(folder)
+    rows = {each.sample_id: each.model_dump() for each in samples if each.sample_id not in done}
+    if not rows:
+        return
+    needed = {name: problems[name] for name in {row["problem_id"] for row in rows.values()}}
+    shared = ray.put(SharedProblems(needed))
+    read: StoredRows = partial(list, [*rows.values()])
+    with ShardWriter(folder) as shards, session.report.stage(title, len(rows), "samples") as stage:
+        tally = Tally(session, stage, any(map(verify.tests, needed.values())))
+        for judged, verdict in judge_each(session, title, verify, shared, read, len(rows)):
+            row = rows[judged["sample_id"]]
+            shards.add(row, verdict)
+            session.observer.judged(row, verdict)
+            tally.add(row, verdict)
