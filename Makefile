@@ -24,7 +24,7 @@ endif
 # anew.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: venv sandbox model libraries demo demo-full demo-seeds study test test-all test-gpu test-gpu-pins lint perf chaos soak clean requirements
+.PHONY: venv sandbox model libraries servers demo demo-full demo-seeds study test test-all test-gpu test-gpu-pins lint perf chaos soak clean requirements
 
 venv: $(STAMP)
 
@@ -62,6 +62,15 @@ model: $(STAMP)
 libraries: $(STAMP)
 	@$(BIN)/python -m tests.tools.libraries
 
+# And llama.cpp and Ollama, which run exported models there. Each has its own folder, since Ollama
+# crashes if it finds llama.cpp's build of ggml.
+SERVER = command -v $(1) >/dev/null || test -x $(VENV)/servers/$(1)/bin/$(1) \
+	|| micromamba create --yes --quiet --prefix $(CURDIR)/$(VENV)/servers/$(1) --channel conda-forge "$(2)" \
+	|| { echo "Install $(1), or micromamba, which fetches it."; exit 3; }
+servers: $(STAMP)
+	@$(call SERVER,llama-server,llama.cpp=9222=cpu*)
+	@$(call SERVER,ollama,ollama=0.24.0=cpu*)
+
 demo: sandbox
 	$(BIN)/halo-forge demo
 
@@ -86,7 +95,7 @@ test: $(TOOLS) sandbox model
 	$(PYTEST) tests/e2e tests/unit tests/released
 
 # All the rest.
-test-all: $(TOOLS) sandbox model libraries
+test-all: $(TOOLS) sandbox model libraries servers
 	$(PYTEST) tests/integration
 
 # Trains, samples and swaps on this machine's GPUs, and tells what held: some minutes. It installs

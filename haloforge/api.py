@@ -231,6 +231,7 @@ def benchmark(
 ) -> "Result":
     """Measures `model` on problems (`prompts`, `samples`, `k`, ...), with intervals."""
     from haloforge.benchmark.measure import begun_in, benchmark, default_output
+    from haloforge.benchmark.served import policy_to_measure
     from haloforge.runtime.session import Session
     from haloforge.stages.preflight import check_benchmark
     from haloforge.store.lock import let_go
@@ -243,7 +244,7 @@ def benchmark(
     with let_go(), leases_returned(), Session(asked, trains=False) as session:
         folder = run_folder(str(output)) if output else None
         session.resumes = None if fresh else begun_in(folder)
-        policy = session.policy(None)
+        policy = policy_to_measure(session, None)
         return benchmark(session, policy, folder or default_output(policy), fresh)
 
 

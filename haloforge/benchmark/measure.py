@@ -11,6 +11,7 @@ from haloforge.benchmark.compare import distinct_names, protocol_of
 from haloforge.benchmark.exports import export_for_harness, export_samples
 from haloforge.benchmark.results import RESULTS, Result, Throughput, alike, read_result
 from haloforge.benchmark.scoring import benchmark_sampling, score
+from haloforge.benchmark.served import ServedPolicy, ask_and_judge
 from haloforge.config import Settings, save_settings
 from haloforge.console.names import at_fault, plural
 from haloforge.errors import InputError
@@ -58,7 +59,9 @@ def benchmark(
     settings = with_protocol(settings if fresh else as_begun(settings, output))
     chosen = settings.benchmark
     begun = None if fresh else begun_with(output, like)
-    problems, excluded, suite = problems_to_measure(settings, session.chats_with(policy), begun)
+    server = policy.server if isinstance(policy, ServedPolicy) else None
+    chats = server is not None or session.chats_with(policy)
+    problems, excluded, suite = problems_to_measure(settings, chats, begun)
     sampling = benchmark_sampling(settings)
     identity: Identity = {
         "what": "benchmark",
@@ -74,13 +77,16 @@ def benchmark(
     if official_suite(settings):
         identity["protocol"] = OFFICIAL
         first = problems[0]
-        if first.extraction == "evalplus" and first.prefix is None:
+        if first.extraction == "evalplus" and first.prefix is None and not server:
             turns = first.turns(policy.system_prompt(settings.system))
             how = session.tokenizer(policy.base), turns, first.answer_start or ""
             if begun_answer(*how) != render_prompt(*how):
                 identity["asked"] = "in the template's form"  # earlier runs were not
     elif suite:  # or it would count as one of before there were protocols
         noted["protocol"] = OWN
+    if server:  # these replace parts of the sampling
+        given = {"temperature", "answer_tokens"} & settings.generate.model_fields_set
+        identity["generate"] = settings.generate.model_dump(include=given)
     title = f"benchmark {policy.name}"
     if excluded:
         identity["excluded"] = excluded
@@ -101,7 +107,10 @@ def benchmark(
     with session.observer.run(output, "benchmark", settings.model_dump(mode="json")):
         with session.observer.phase("measure"):
             draw = Draw(policy, problems, chosen.samples, sampling, run, 0, output, title)
-            draw_and_judge(session, replace(draw, raw=chosen.raw))
+            if server:
+                ask_and_judge(session, replace(draw, raw=chosen.raw), server, settings)
+            else:
+                draw_and_judge(session, replace(draw, raw=chosen.raw))
             if chosen.attempts > 1:
                 tested = [problem for problem in problems if settings.verify.tests(problem)]
                 repair_and_judge(session, replace(draw, problems=tested), chosen.attempts)

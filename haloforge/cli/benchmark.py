@@ -39,7 +39,13 @@ _OPTIONS = (
         "--model",
         "models",
         multiple=True,
-        help="Adapter folder, base folder, or Hugging Face id; may be repeated.",
+        help="An adapter, a model folder, a Hugging Face id, or a server such as http://HOST/v1. "
+        "May be repeated.",
+    ),
+    setting(
+        "benchmark.served_model",
+        "The model's name on the server, whose key is read from HALOFORGE_API_KEY.  [default: the "
+        "first that it lists]",
     ),
     setting("verify.verifier", "Toolchain that judges.  [default: auto]"),
     setting(
@@ -146,6 +152,7 @@ def _measure(
     """Each suite with the models' results and folders; without a suite its name is None."""
     say_starting(settings)
     from haloforge.benchmark.measure import begun_in, benchmark_all, output_folders
+    from haloforge.benchmark.served import policy_to_measure
     from haloforge.runtime.session import Session
     from haloforge.store.remote import run_folder
     from haloforge.tasks.measured import with_long_context
@@ -154,7 +161,7 @@ def _measure(
     place = run_folder(output) if output else None
     with Session(with_long_context(settings, by_suite.values()), trains=False) as session:
         session.resumes = None if fresh else begun_in(place, next(iter(by_suite)))
-        policies = [session.policy(name) for name in models or [None]]
+        policies = [policy_to_measure(session, name) for name in models or [None]]
         for suite, of_suite in by_suite.items():
             folders = output_folders(policies, place, suite)
             session.report.say(_plan(of_suite, folders, fresh))

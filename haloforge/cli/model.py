@@ -1,11 +1,12 @@
 """`halo-forge model`."""
 
+from dataclasses import asdict
 from pathlib import Path
 from typing import Literal
 
 import click
 
-from haloforge.cli.options import FOLDER, fresh_option
+from haloforge.cli.options import FILE, FOLDER, fresh_option
 from haloforge.console.output import json_option, show, to_stderr
 
 
@@ -51,10 +52,15 @@ def merge(
     policy = resolve_policy(model)
     policy.require_mergeable()
     to_stderr(f"Merging {policy.name} into its base ...")
+    from haloforge.export.card import describe_merged
+    from haloforge.export.chat import Chat
     from haloforge.model.export import export_merged
 
     with outputs.making() as [folder]:
         merged = export_merged(policy, folder, dtype, check)
+        if policy.folder is not None:  # of another trainer's adapter the chat is not known
+            Chat.of(policy).save(folder)
+        describe_merged(policy, folder)
     if merged.warning:
         click.echo(f"warning: {merged.warning}", err=True)
     if merged.check:
@@ -66,3 +72,75 @@ def merge(
         "policy_check": merged.check and merged.check.model_dump(),
     }
     show(as_json, lambda: tree, lambda: str(output))
+
+
+@model_group.command("export")
+@click.option("--model", required=True, help="An adapter, a run, a model folder or a hub id.")
+@click.option(
+    "--format",
+    "form",
+    type=click.Choice(["gguf", "ollama"]),
+    default="gguf",
+    show_default=True,
+    help="gguf is for llama.cpp; ollama also writes a Modelfile beside the GGUF file.",
+)
+@click.option("--output", required=True, type=FILE, help="The GGUF file to write.")
+@click.option(
+    "--quantization",
+    default="F16",
+    show_default=True,
+    help="F16, Q8_0, or any type of llama-quantize, such as Q4_K_M, if that is installed.",
+)
+@json_option
+@fresh_option
+def export(
+    model: str, form: str, output: Path, quantization: str, as_json: bool, fresh: bool
+) -> None:
+    """Writes a model as a GGUF file, with its chat template, stop tokens and system prompt.
+
+    Its model card and its licence are written beside the file.
+
+    \b
+    Example:
+        halo-forge model export --model models/raft --format ollama --output mine.gguf
+    """
+    from haloforge.console.progress import Report
+    from haloforge.model.names import check_model
+    from haloforge.model.policy import resolve_policy
+    from haloforge.store.outputs import Outputs, never
+
+    Outputs([output], never, fresh)  # refuses before the model is read
+    check_model(model)
+    policy = resolve_policy(model)
+    to_stderr(f"Exporting {policy.name} ...")
+    from haloforge.export.export import export_gguf
+
+    done = export_gguf(policy, output, quantization.upper(), form == "ollama", fresh, Report())
+    show(as_json, lambda: asdict(done), lambda: "\n".join(map(str, done.files)))
+
+
+@model_group.command("push")
+@click.option("--model", required=True, help="An adapter, a run, a model folder or a GGUF file.")
+@click.option("--repo", required=True, help="The repository on the hub, as OWNER/NAME.")
+@click.option("--public", is_flag=True, help="Let everyone read it. It is private otherwise.")
+@click.option("--dry-run", is_flag=True, help="List the files, and send nothing.")
+@json_option
+def push_command(model: str, repo: str, public: bool, dry_run: bool, as_json: bool) -> None:
+    """Uploads a model to the Hugging Face hub, without samples, local paths or secrets.
+
+    The token comes from HF_TOKEN or from `hf auth login`.
+
+    \b
+    Example:
+        halo-forge model push --model models/raft --repo me/my-adapter
+    """
+    from haloforge.export.push import push, upload_of
+
+    upload = upload_of(model)
+    sizes = {n: len(c) if isinstance(c, bytes) else c.stat().st_size for n, c in upload.items()}
+    to_stderr(f"For the {'public' if public else 'private'} repository {repo}:")
+    for name, size in sizes.items():
+        to_stderr(f"  {name} ({size:,} bytes)")
+    address = None if dry_run else push(upload, repo, public)
+    tree = {"repo": repo, "public": public, "files": sizes, "url": address}
+    show(as_json, lambda: tree, lambda: address or "Nothing was sent.")

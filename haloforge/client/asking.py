@@ -200,6 +200,7 @@ class _Client:
     async def _send(self, session: ClientSession, request: str, messages: list[Message]) -> Answer:
         settings = self._settings
         body: dict[str, Any] = {"model": self._backend.model, "messages": messages}
+        body |= self._backend.fields
         if settings.answer_tokens is not None:
             body[self._backend.limit_field] = settings.answer_tokens
         if settings.temperature is not None:

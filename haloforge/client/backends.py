@@ -59,6 +59,8 @@ class Backend(BaseModel, extra="forbid", frozen=True):
     answer_tokens: int | None = Field(None, ge=64)
     in_flight: int = Field(16, ge=1)
     timeout_s: float = Field(600, gt=0)  # as long as the services' own clients wait
+    fields: dict[str, int | float] = {}
+    """More fields of each request, such as `top_p`."""
     option: str = "--model"
     """How the user names a model, for messages."""
 

@@ -47,12 +47,15 @@ class BenchmarkSettings(Section):
     """First day of problems, of a suite that has dates."""
     to_date: date | None = None
     """Last day of problems, of a suite that has dates."""
+    served_model: str | None = None
+    """The model's name on its server, if `model` is an OpenAI-compatible address. None takes the
+    first that the server lists."""
 
     @model_validator(mode="before")
     @classmethod
     def _without_protocol(cls, given: Any) -> Any:
         """A run of a release without protocols stored all other settings; it resumes as `own`."""
-        others = set(cls.model_fields) - {"protocol", "attempts"}
+        others = set(cls.model_fields) - {"protocol", "attempts", "served_model"}
         if isinstance(given, dict) and "protocol" not in given and others <= given.keys():
             return {**given, "protocol": "own"}
         return given

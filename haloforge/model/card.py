@@ -5,6 +5,7 @@ import re
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
+from textwrap import indent
 
 from jinja2 import Environment, StrictUndefined
 
@@ -51,6 +52,9 @@ tags: [haloforge, code, {{ "lora, " if not whole }}{{ info.stage }}]
 {{ info.training.steps }} steps, loss {{ "%.3f" | format(info.training.loss_first) }} to
 {{ "%.3f" | format(info.training.loss_last) }}. All settings and versions are in `haloforge.json`.
 
+{% if system %}
+{{ system }}
+{% endif %}
 ## Licence
 
 {% if license %}The base model's licence is {{ license }}; what was trained is shared under it too.
@@ -77,7 +81,15 @@ def model_card(info: AdapterInfo, data: str, license: str | None, whole: bool = 
         "former": _is_former(info) and _FORMER,
     }
     facts |= {"info": info, "data": data, "license": license, "whole": whole}
+    facts["system"] = system_section(info.system)
     return _CARD.render(**facts, results=_RESULTS, use=_use(info, whole))
+
+
+def system_section(system: str | None) -> str:
+    """The section of a card with the system prompt of the training; empty if there was none."""
+    if system is None:
+        return ""
+    return f"## System prompt\n\nIt was trained with this one:\n\n{indent(system, '    ')}\n"
 
 
 def _use(info: AdapterInfo, whole: bool) -> str:

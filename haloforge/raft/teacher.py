@@ -95,7 +95,8 @@ class Teacher:
             return
         assert self.model is not None
         spent = sum(tokens for other, tokens in self._spent.items() if other != folder)
-        samples, counts = self.model.samples(session, wanted, self._system, folder, title, spent)
+        how = self._system, self._sampling
+        samples, counts = self.model.samples(session, wanted, *how, folder, title, spent)
         judge_and_commit(session, samples, self._problems, folder, title, session.settings.verify)
         if counts.capped:
             session.report.warn(f"{title}: warning: generate.max_tokens is used up")

@@ -164,6 +164,17 @@ def block_is_open(text: str, reasoning: str = "") -> bool:
     return fences % 2 == 1
 
 
+def end_of_block(text: str, reasoning: str = "") -> int | None:
+    """The end of the first code block in `text`, None if it is open."""
+    end = 0
+    while (start := text.find(FENCE_LINE, end)) >= 0:
+        end = start + len(FENCE_LINE)
+        if not block_is_open(text[:end], reasoning):
+            return end
+        end -= 1  # the newline may begin the next fence line
+    return None
+
+
 def computed_dtype(asked: str, on_cpu: bool, upcast: bool = True) -> str:
     """The dtype that an engine uses if `asked` is set: a CPU may be slow in bfloat16."""
     return "float32" if asked == "bfloat16" and on_cpu and upcast and not cpu_has_bf16() else asked

@@ -13,13 +13,12 @@ from haloforge.errors import InfraError
 from haloforge.model.policy import Policy
 from haloforge.model.scoring import score_tokens
 from haloforge.rollout.engine import (
-    FENCE_LINE,
     Completion,
     Engine,
     EngineSpec,
     Prompt,
-    block_is_open,
     computed_dtype,
+    end_of_block,
     reasons_in_marks,
 )
 from haloforge.rollout.merged import weights_of
@@ -214,16 +213,5 @@ def _end(prompt: Prompt, text: str, sampling: Sampling) -> tuple[int, int] | Non
         ends = [(end, end + len(stop)) for stop in prompt.stop if (end := text.find(stop)) >= 0]
         return min(ends, default=None)
     start = prompt.answer_start
-    fence = _closing_fence(start + text, prompt.reasoning) if sampling.stop_at_fence else None
+    fence = end_of_block(start + text, prompt.reasoning) if sampling.stop_at_fence else None
     return None if fence is None else (fence - len(start), fence - len(start))
-
-
-def _closing_fence(text: str, reasoning: str = "") -> int | None:
-    """The end of the first code block in `text`, None if it is open."""
-    end = 0
-    while (start := text.find(FENCE_LINE, end)) >= 0:
-        end = start + len(FENCE_LINE)
-        if not block_is_open(text[:end], reasoning):
-            return end
-        end -= 1  # the newline may begin the next fence line
-    return None

@@ -8,10 +8,12 @@ from typing import NamedTuple
 
 import ray
 
-from haloforge.client.answers import CUT_OFF, Answers
+from haloforge.client.answers import CUT_OFF, Answer, Answers
 from haloforge.client.asking import RequestCounts, ask
 from haloforge.client.backends import Backend, find_backend
 from haloforge.config.generate import GenerateSettings
+from haloforge.rollout.engine import end_of_block
+from haloforge.rollout.settings import Sampling
 from haloforge.runtime.judging import StoredRows, Tally, judge_each
 from haloforge.runtime.session import Session
 from haloforge.schema import Message, Problem, Sample, digest, sample_id
@@ -74,13 +76,14 @@ class Server:
         session: Session,
         wanted: Sequence[Wanted],
         system: str | None,
+        sampling: Sampling,
         folder: Path,
         title: str,
         spent: int = 0,
     ) -> tuple[list[Sample], RequestCounts]:
         """The `wanted` samples that the server gives. Each is logged in `folder` when it arrives,
-        and never asked for again. `spent` tokens of `generate.max_tokens` were used for other
-        folders. Raises what `ask` raises."""
+        and never asked for again. It ends where an engine would have stopped with `sampling`.
+        `spent` tokens of `generate.max_tokens` were used for other folders. Raises as `ask`."""
         cap, counts = self.settings.max_tokens, RequestCounts()
         settings = self.settings.model_copy(update={"max_tokens": cap and cap - spent})
         folder.mkdir(parents=True, exist_ok=True)
@@ -93,21 +96,33 @@ class Server:
                 finally:
                     saved(log.path)
             answers = ((w, log.read(w.sample_id)) for w in wanted if w.sample_id in log)
-            return [
-                each.sample(
-                    answer.text,
-                    self.backend.model,
-                    answer.output_tokens,
-                    CUT_OFF if answer.finish == CUT_OFF else "stop",
-                )
-                for each, answer in answers
-            ], counts
+            return [self._sample(each, answer, sampling) for each, answer in answers], counts
+
+    def _sample(self, wanted: Wanted, answer: Answer, sampling: Sampling) -> Sample:
+        text, stops = answer.text, wanted.problem.stop
+        ends = [at for stop in stops if (at := text.find(stop)) >= 0]
+        if sampling.stop_at_fence and not stops and (end := end_of_block(text, "")):
+            ends = [end]
+        finish = CUT_OFF if answer.finish == CUT_OFF and not ends else "stop"
+        return wanted.sample(
+            text[: min(ends, default=None)], self.backend.model, answer.output_tokens, finish
+        )
+
+    def sampling_as(self, sampling: Sampling, given: GenerateSettings) -> "Server":
+        """This server, asked to sample like an engine. Values that were `given` win, since some
+        models refuse a temperature, or need more tokens to reason."""
+        own = {"temperature": sampling.temperature, "answer_tokens": sampling.most_tokens}
+        own = {name: value for name, value in own.items() if name not in given.model_fields_set}
+        limits = {"top_p": sampling.top_p % 1, "top_k": sampling.top_k}  # 0 if they are off
+        fields = {name: value for name, value in limits.items() if value}
+        backend = self.backend.model_copy(update={"fields": fields})
+        return Server(backend, self.settings.model_copy(update=own))
 
 
 def _messages(problem: Problem, system: str | None) -> list[Message]:
-    """A chat server cannot continue an answer, so the user's turn shows how it begins."""
+    """A chat server cannot continue an answer, so the user's turn shows the starter code."""
     *before, last = problem.turns(system)
-    start = answer_start(problem).strip()
+    start = answer_start(problem).strip() if problem.answer_start is None else ""
     if start and start not in last["content"]:
         closed = "\n```" if start.count("```") % 2 else ""
         last = {**last, "content": f"{last['content']}\n\nBegin your answer with:\n{start}{closed}"}

@@ -100,7 +100,10 @@ def mine(
             )
         held = held_out_files(problems, choices.test_fraction, settings.seed)
         train = [each for each in problems if each.solution_files[0] not in held]
-        test = [each for each in problems if each.solution_files[0] in held]
+        # Intervals resample whole groups, and a few files would make them meaningless.
+        test = [
+            p.model_copy(update={"group": None}) for p in problems if p.solution_files[0] in held
+        ]
         about = {"revision": snapshot.name, "seed": settings.seed}
         written.write((train, test), files, left_out, asdict(choices), **about)
         workers.forget()

@@ -73,7 +73,9 @@ def test_a_server_is_paid_once_through_failures_and_a_kill(right_model, tmp_path
         asked.extend({words} - {*asked})
         return "500" if time < 2 else "slow" if hangs and words in asked[2:] else "ok"
 
-    llm = ScriptedLLM(script, lambda words: f"```python\nprint({words.split()[1]})\n```", slow_s=600)
+    llm = ScriptedLLM(
+        script, lambda words: f"```python\nprint({words.split()[1]})\n```", slow_s=600
+    )
     with llm.serving():
         options = "--teacher", llm.url, "--cycles", 2, "--problems-per-cycle", 4
         words = command(tmp_path, right_model, "1234", *options, "--samples-per-prompt", 2)

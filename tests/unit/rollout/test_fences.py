@@ -5,9 +5,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from haloforge.rollout.engine import FENCE_LINE, Prompt, block_is_open, engine_kind
+from haloforge.rollout.engine import FENCE_LINE, Prompt, block_is_open, end_of_block, engine_kind
 from haloforge.rollout.settings import RolloutSettings, Sampling, sampling_of
-from haloforge.rollout.transformers_engine import _closing_fence
 from haloforge.rollout.vllm_engine import VllmEngine
 
 SAMPLING = Sampling(temperature=0.0, top_p=1.0, max_tokens=100, stop_at_fence=True)
@@ -51,7 +50,7 @@ def test_a_block_in_the_reasoning_ends_no_answer(reasoning, text, is_open):
     ],
 )
 def test_where_the_first_block_closes(text, kept):
-    end = _closing_fence(text)
+    end = end_of_block(text)
     assert (text[:end] if end is not None else None) == kept
 
 

@@ -1,0 +1,69 @@
+"""Benchmarks of a model behind an OpenAI-compatible address."""
+
+import os
+from dataclasses import dataclass, field
+from pathlib import Path
+
+import ray
+
+from haloforge.config import Settings
+from haloforge.errors import InfraError, InputError, ResourceError
+from haloforge.model.bases import Base
+from haloforge.model.policy import Policy
+from haloforge.runtime.sampling import Draw, judge_again
+from haloforge.runtime.served import Server, Wanted, judge_and_commit
+from haloforge.runtime.session import Session
+from haloforge.store.shards import archive_corrupt, compact
+from haloforge.store.storage import is_served
+from haloforge.verify.problems import SharedProblems
+
+
+@dataclass(frozen=True)
+class ServedPolicy(Policy):
+    """A policy that has no files here. All that is known of it is the name that it is served by."""
+
+    server: Server = field(kw_only=True)
+
+
+def policy_to_measure(session: Session, name: str | None) -> Policy:
+    """As `Session.policy`, but `name` may be a server's address. Raises InputError."""
+    settings = session.settings
+    address = name or settings.model or ""
+    if not is_served(address):
+        return session.policy(name)
+    server = Server.at(
+        address, settings.benchmark.served_model, "--served-model", settings.generate
+    )
+    shown = f"served-{server.backend.model.replace('/', '--')}"
+    base = Base(shown, shown, Path(os.devnull), server.digest)
+    return ServedPolicy(shown, base, None, server.digest, server=server)
+
+
+def ask_and_judge(session: Session, draw: Draw, server: Server, settings: Settings) -> None:
+    """As `draw_and_judge`, with the samples of `server`. A request that fails is no wrong answer:
+    it raises InfraError, after all answers are committed."""
+    if settings.benchmark.attempts > 1:
+        raise InputError("benchmark.attempts needs a model on this machine, not a server")
+    if plain := [each.problem_id for each in draw.problems if each.prefix is not None]:
+        raise InputError(
+            f"problem '{plain[0]}' is a text to continue, but a server is asked by chat; use "
+            "problems or a prompt style for chat models"
+        )
+    folder, title, by_id = draw.folder, draw.title, {p.problem_id: p for p in draw.problems}
+    verify = settings.verify.model_copy(update={"raw": True} if draw.raw else {})
+    wanted = [Wanted(draw.run, 0, p, at) for p in draw.problems for at in range(draw.samples)]
+    server = server.sampling_as(draw.sampling, settings.generate)
+    samples, counts = server.samples(session, wanted, settings.system, draw.sampling, folder, title)
+    archive_corrupt(folder)
+    judge_again(session, folder, ray.put(SharedProblems(by_id)), title, verify)
+    judge_and_commit(session, samples, by_id, folder, title, verify)
+    compact(folder)
+    answered = {each.sample_id for each in samples}
+    if missing := [each.problem.problem_id for each in wanted if each.sample_id not in answered]:
+        left = f"{title}: {len(missing)} of {len(wanted)} requests have no answer"
+        if counts.capped:
+            raise ResourceError(f"{left}, since generate.max_tokens is used up; raise it to go on")
+        raise InfraError(
+            f"{left}, such as one for problem '{missing[0]}' ({counts.why}); the same command "
+            "sends only these again"
+        )

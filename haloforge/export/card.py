@@ -1,0 +1,63 @@
+"""The model card and the licence that go with an exported model."""
+
+import re
+from contextlib import suppress
+from pathlib import Path
+
+from haloforge.model.bases import is_revision
+from haloforge.model.card import correct_card, system_section
+from haloforge.model.policy import Policy
+
+_LICENCES = ("LICENSE*", "LICENCE*", "NOTICE*")
+_LIBRARY = re.compile(r"(?m)^library_name: .*$")
+_MEASURED = "These results are those of the model before it was exported."
+
+
+def export_card(policy: Policy, library: str, use: str) -> str:
+    """The card of `policy` for a model that `library` loads, as the section `use` explains. It has
+    no path of this machine."""
+    base, card = policy.base, policy.folder and policy.folder / "README.md"
+    if card and card.is_file():
+        correct_card(card.parent)
+        text = card.read_text().partition("\n## Use\n")[0]
+        text = _LIBRARY.sub(f"library_name: {library}", text, count=1)
+        text = text.replace("\nA LoRA adapter on\n", "\nA LoRA adapter, merged into\n")
+        text = text.replace(" All settings and versions are in `haloforge.json`.", "")
+        text = text.replace("\n| measure |", f"\n{_MEASURED}\n\n| measure |", 1)
+    else:
+        facts = {"base_model": is_revision(base.digest) and base.public_id, "license": base.license}
+        head = "".join(f"{name}: {value}\n" for name, value in facts.items() if value)
+        what = "with an adapter merged into it" if policy.adapter else "as haloforge exported it"
+        text = f"---\n{head}library_name: {library}\n---\n\n# {base.public_id}, {what}\n"
+    if (section := system_section(policy.system)) not in text:
+        text += f"\n{section}"
+    default = "The chat template adds the system prompt of the training if none is given.\n\n"
+    return f"{text}\n## Use\n\n{default if policy.system else ''}{use}\n"
+
+
+def licence_text(policy: Policy) -> str:
+    """The licence and notices that come with the base, or nothing if it has no such files."""
+    base = policy.base
+    if is_revision(base.digest):  # they were not downloaded with the weights
+        from huggingface_hub import snapshot_download
+        from huggingface_hub.utils.tqdm import disable_progress_bars
+
+        disable_progress_bars()
+        with suppress(Exception):  # the card names the licence, also without the hub
+            snapshot_download(base.public_id, revision=base.digest, allow_patterns=[*_LICENCES])
+    folders: list[Path] = [base.path, *([policy.adapter] if policy.adapter else [])]
+    files = (path for each in folders for name in _LICENCES for path in sorted(each.glob(name)))
+    texts = (path.read_text(errors="replace") for path in files if path.is_file())
+    return "\n\n".join(dict.fromkeys(texts))
+
+
+def describe_merged(policy: Policy, folder: Path) -> None:
+    """Writes the card and the licence into the folder of a merged model."""
+    use = (
+        "```python\nfrom transformers import AutoModelForCausalLM, AutoTokenizer\n\n"
+        'tokenizer = AutoTokenizer.from_pretrained("FOLDER")\n'
+        'model = AutoModelForCausalLM.from_pretrained("FOLDER", dtype="auto")\n```'
+    )
+    (folder / "README.md").write_text(export_card(policy, "transformers", use))
+    if licence := licence_text(policy):
+        (folder / "LICENSE").write_text(licence)

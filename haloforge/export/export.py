@@ -1,0 +1,102 @@
+"""Exports a policy as a GGUF file, with its model card, its licence and a Modelfile beside it."""
+
+import re
+from dataclasses import dataclass
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from haloforge.console.progress import Report
+from haloforge.errors import InputError
+from haloforge.export import llama_cpp
+from haloforge.export.card import export_card, licence_text
+from haloforge.export.chat import Chat
+from haloforge.export.files import companions
+from haloforge.export.gguf_file import QUANTIZATIONS, GgufFile
+from haloforge.export.ollama import modelfile
+from haloforge.export.vocabulary import UnsupportedError
+from haloforge.model.layout import tensor_files
+from haloforge.model.lora import MIN_KEPT, Update
+from haloforge.model.policy import Policy
+from haloforge.store.outputs import Outputs, never
+
+
+@dataclass(frozen=True)
+class Exported:
+    """`files` are all that were written. `same_tokens` is None if llama.cpp is not installed."""
+
+    output: Path
+    quantization: str
+    bytes: int
+    files: list[Path]
+    same_tokens: bool | None
+
+
+def export_gguf(
+    policy: Policy, output: Path, quantization: str, for_ollama: bool, fresh: bool, report: Report
+) -> Exported:
+    """Raises InputError for a model that cannot be exported or a file that is in the way, and
+    ResourceError if a program of llama.cpp is needed and missing, before any weight is read."""
+    if for_ollama and not re.fullmatch(r"[\w.+@-]+( [\w.+@-]+)*", output.name):
+        raise InputError(f"{output}: a Modelfile cannot name this file; choose a plainer name")
+    policy.require_unquantised()
+    if quantization not in QUANTIZATIONS:
+        llama_cpp.check_quantization(quantization)
+    chat, licence, beside = Chat.of(policy), licence_text(policy), companions(output)
+    use = f"    llama-server --model {output.name}\n"
+    texts = {beside["LICENSE"]: licence} if licence else {}
+    if for_ollama:
+        stated = licence or policy.base.license or ""
+        texts[beside["Modelfile"]] = modelfile(chat, output.name, stated, report.warn)
+        use += f"\nFor Ollama:\n\n    ollama create NAME -f {beside['Modelfile'].name}\n"
+    use = f"This is a GGUF file in {quantization}.\n\n{use}"
+    texts[beside["README.md"]] = export_card(policy, "gguf", use)
+    outputs = Outputs([output, *texts], never, fresh)
+    with outputs.making() as [file, *others], TemporaryDirectory(dir=file.parent) as scratch:
+        if quantization in QUANTIZATIONS:
+            _convert(policy, chat, file, quantization, Path(scratch), report)
+        else:
+            _convert(policy, chat, whole := Path(scratch, file.name), "F16", Path(scratch), report)
+            report.say(f"export: {llama_cpp.QUANTIZE} makes {quantization} ...")
+            llama_cpp.quantize(whole, file, quantization)
+        if differ := llama_cpp.tokens_differ(file, chat):
+            report.warn("export: warning: llama.cpp splits prompts into other tokens than training")
+        for path, text in zip(others, texts.values(), strict=True):
+            path.write_text(text)
+    same = None if differ is None else not differ
+    return Exported(output, quantization, output.stat().st_size, [output, *texts], same)
+
+
+def _convert(
+    policy: Policy, chat: Chat, path: Path, quantization: str, scratch: Path, report: Report
+) -> None:
+    weights, merged = policy.base.path, scratch / "merged"
+    update = Update.of(weights, policy.adapter) if policy.adapter else None
+    try:
+        file = GgufFile(policy.base, chat, path.stem)
+    except UnsupportedError as error:
+        tool = llama_cpp.program(llama_cpp.CONVERT, f"{policy.base.name} has {error}, which")
+        report.say(f"export: {llama_cpp.CONVERT} converts the model ...")
+        _as_folder(policy, chat, merged)
+        return llama_cpp.convert(tool, merged, path, quantization, path.stem)
+    if update and not update.complete:  # only PEFT can merge it
+        _as_folder(policy, chat, merged)
+        weights, update = merged, None
+    if update and quantization == "F16" and (kept := update.kept("float16")) < MIN_KEPT:
+        report.warn(
+            f"export: warning: rounding to F16 loses {1 - kept:.0%} of the adapter's update"
+        )
+    with report.stage("export", len(tensor_files(weights)), "tensors") as stage:
+        return file.write(weights, update, path, quantization, stage.advance)
+
+
+def _as_folder(policy: Policy, chat: Chat, folder: Path) -> None:
+    if policy.adapter is not None:
+        policy.merge_into(folder, "fp32")
+    else:
+        folder.mkdir()
+        for path in policy.base.path.iterdir():
+            if path.suffix == ".safetensors":
+                (folder / path.name).symlink_to(path.resolve())
+            elif path.is_file():
+                (folder / path.name).write_bytes(path.read_bytes())
+    chat.save(folder)

@@ -1,0 +1,162 @@
+"""Writes a model of the Llama or Qwen architecture as a GGUF file, one tensor at a time."""
+
+from collections.abc import Callable
+from contextlib import closing
+from pathlib import Path
+from typing import Any
+
+import gguf
+import numpy as np
+import torch
+from gguf import GGMLQuantizationType as Kind
+from safetensors import safe_open
+
+from haloforge.errors import InputError
+from haloforge.export.chat import Chat
+from haloforge.export.vocabulary import UnsupportedError, write_vocabulary
+from haloforge.model.architecture import causal_config, config_in
+from haloforge.model.bases import Base, is_revision
+from haloforge.model.layout import shapes_in, tensor_files
+from haloforge.model.lora import Update
+
+QUANTIZATIONS = ("F16", "Q8_0")
+_ARCHITECTURES = {"llama": "llama", "mistral": "llama", "qwen2": "qwen2", "qwen3": "qwen3"}
+_CHUNK_VALUES = 2**24
+
+
+class GgufFile:
+    """The GGUF form of `base`. Raises UnsupportedError if llama.cpp's own converter is needed,
+    before any weight is read."""
+
+    def __init__(self, base: Base, chat: Chat, name: str) -> None:
+        self._config = config = causal_config(config_in(base.path), base.name)
+        if config.model_type not in _ARCHITECTURES:
+            raise UnsupportedError(f"the architecture {config.model_type}")
+        self._architecture = _ARCHITECTURES[config.model_type]
+        self._writer = writer = gguf.GGUFWriter(None, self._architecture)
+        writer.add_name(name)
+        if base.license:
+            writer.add_license(base.license)
+        if is_revision(base.digest):
+            writer.add_base_model_count(1)
+            writer.add_base_model_repo_url(0, f"https://huggingface.co/{base.public_id}")
+        self._rope_factors = _write_shape(writer, config)
+        write_vocabulary(writer, chat, config.vocab_size)
+        self._names(base.path)
+
+    def write(
+        self,
+        weights: Path,
+        update: Update | None,
+        path: Path,
+        quantization: str,
+        advance: Callable[[], None],
+    ) -> None:
+        """Writes the model in the folder `weights`, with `update` added in fp32, and calls
+        `advance` for each tensor. Raises InputError for weights that F16 cannot hold."""
+        writer, files, names = self._writer, tensor_files(weights), self._names(weights)
+        shapes = {
+            name: size for file in {*files.values()} for name, size in shapes_in(file).items()
+        }
+        kinds = {name: _kind(shapes[name], Kind[quantization]) for name in names}
+        writer.add_file_type(gguf.LlamaFileType[f"MOSTLY_{quantization}"])
+        writer.add_quantization_version(gguf.GGML_QUANT_VERSION)
+        if self._rope_factors is not None:
+            factors = self._rope_factors
+            writer.add_tensor_info(
+                "rope_freqs.weight", factors.shape, factors.dtype, factors.nbytes
+            )
+        for name, theirs in names.items():
+            stored = gguf.quant_shape_to_byte_shape(shapes[name], kinds[name])
+            size = int(np.prod(stored))
+            writer.add_tensor_info(theirs, stored, np.dtype(np.uint8), size, kinds[name])
+        with closing(writer):
+            writer.write_header_to_file(path)
+            writer.write_kv_data_to_file()
+            writer.write_ti_data_to_file()
+            if self._rope_factors is not None:
+                writer.write_tensor_data(self._rope_factors)
+            for name in names:
+                with safe_open(files[name], "pt") as file:
+                    tensor = file.get_tensor(name)
+                if update and name in update.targets:
+                    tensor = update.change(name).add_(tensor)
+                writer.write_tensor_data(_encoded(name, self._laid_out(name, tensor), kinds[name]))
+                advance()
+
+    def _names(self, weights: Path) -> dict[str, str]:
+        """llama.cpp's name of each tensor."""
+        layers, names = self._config.num_hidden_layers, {}
+        known = gguf.get_tensor_name_map(gguf.MODEL_ARCH[self._architecture.upper()], layers)
+        for name in tensor_files(weights):
+            if not name.endswith("rotary_emb.inv_freq"):  # old checkpoints store it
+                if (theirs := known.get_name(name, (".weight", ".bias"))) is None:
+                    raise UnsupportedError(f"a tensor {name}")
+                names[name] = theirs
+        if not names:
+            raise UnsupportedError("no safetensors files")
+        return names
+
+    def _laid_out(self, name: str, tensor: torch.Tensor) -> torch.Tensor:
+        """llama.cpp's Llama rotates neighbouring values of a head, and transformers its halves."""
+        if self._architecture != "llama" or name.split(".")[-2] not in ("q_proj", "k_proj"):
+            return tensor
+        halves = tensor.unflatten(0, (-1, 2, _head_size(self._config) // 2))
+        return halves.transpose(1, 2).reshape(tensor.shape)
+
+
+def _head_size(config: Any) -> int:
+    size = getattr(config, "head_dim", None) or config.hidden_size // config.num_attention_heads
+    return int(size)
+
+
+def _write_shape(writer: gguf.GGUFWriter, config: Any) -> "np.ndarray[Any, Any] | None":
+    """Returns what each frequency of RoPE is divided by, if the model scales them separately."""
+    head, rope = _head_size(config), config.rope_parameters
+    if config.hidden_act != "silu" or getattr(config, "use_sliding_window", False):
+        raise UnsupportedError("layers that its architecture usually lacks")
+    writer.add_block_count(config.num_hidden_layers)
+    writer.add_context_length(config.max_position_embeddings)
+    writer.add_embedding_length(config.hidden_size)
+    writer.add_feed_forward_length(config.intermediate_size)
+    writer.add_head_count(config.num_attention_heads)
+    writer.add_head_count_kv(config.num_key_value_heads)
+    writer.add_key_length(head)
+    writer.add_value_length(head)
+    writer.add_layer_norm_rms_eps(config.rms_norm_eps)
+    writer.add_vocab_size(config.vocab_size)
+    writer.add_rope_dimension_count(head)
+    writer.add_rope_freq_base(rope["rope_theta"])
+    kind = rope.get("rope_type", "default")
+    if kind == "llama3":
+        from transformers.modeling_rope_utils import ROPE_INIT_FUNCTIONS
+
+        plain = rope["rope_theta"] ** -(torch.arange(0, head, 2) / head)
+        return np.asarray(plain / ROPE_INIT_FUNCTIONS[kind](config)[0], np.float32)
+    if kind in ("linear", "yarn"):
+        writer.add_rope_scaling_type(gguf.RopeScalingType(kind))
+        writer.add_rope_scaling_factor(rope["factor"])
+        if original := rope.get("original_max_position_embeddings"):
+            writer.add_rope_scaling_orig_ctx_len(original)
+    elif kind != "default":
+        raise UnsupportedError(f"RoPE scaling of type {kind}")
+    return None
+
+
+def _kind(shape: list[int], wanted: Kind) -> Kind:
+    if len(shape) == 1:
+        return Kind.F32
+    return Kind.F16 if shape[-1] % gguf.GGML_QUANT_SIZES[wanted][0] else wanted
+
+
+def _encoded(name: str, tensor: torch.Tensor, kind: Kind) -> "np.ndarray[Any, Any]":
+    """The bytes of `tensor`. Few rows are in fp32 at a time, since embeddings are large."""
+    rows = tensor.reshape(-1, tensor.shape[-1])
+    encoded = np.empty(gguf.quant_shape_to_byte_shape(rows.shape, kind), np.uint8)
+    step = max(1, _CHUNK_VALUES // rows.shape[1])
+    for start in range(0, len(rows), step):
+        chunk = rows[start : start + step].float()
+        if not chunk.abs().max() <= torch.finfo(torch.float16).max and kind != Kind.F32:
+            raise InputError(f"the tensor {name} has values that {kind.name} cannot hold")
+        encoded[start : start + step] = gguf.quantize(chunk.numpy(), kind).view(np.uint8)
+    return encoded

@@ -1,0 +1,67 @@
+"""llama.cpp's own programs, for what haloforge does not write itself."""
+
+import json
+import re
+import shutil
+import subprocess
+import sys
+from collections.abc import Sequence
+from pathlib import Path
+
+from haloforge.errors import InputError, ResourceError
+from haloforge.export.chat import Chat
+from haloforge.export.vocabulary import adds_bos
+from haloforge.tasks.chat import render
+
+QUANTIZE, CONVERT, TOKENIZE = "llama-quantize", "convert_hf_to_gguf.py", "llama-tokenize"
+_SOURCES = {QUANTIZE: "conda-forge's llama.cpp", CONVERT: "a checkout of llama.cpp"}
+_CODE = 'Fix it:\n\n```python\ndef f(x):\n    if x >= 1024:\n\t\treturn "é" * 30  # it\'s 日本\n```'
+
+
+def program(name: str, needed_for: str) -> str:
+    """The path of one of them. Raises ResourceError if it is not installed."""
+    if (path := shutil.which(name)) is None:
+        raise ResourceError(f"{needed_for} needs {name} on the PATH; {_SOURCES[name]} has it")
+    return path
+
+
+def check_quantization(name: str) -> None:
+    """Raises ResourceError if `llama-quantize` is missing, and InputError if it lacks this type."""
+    tool = program(QUANTIZE, f"--quantization {name}")
+    usage = subprocess.run([tool, "--help"], capture_output=True, text=True).stdout
+    known = re.findall(r"(?m)^\s*\d+\s+or\s+(\w+)", usage)
+    if known and name not in known:
+        raise InputError(f"--quantization {name}: expected one of {', '.join(known)}")
+
+
+def quantize(source: Path, target: Path, quantization: str) -> None:
+    _run(QUANTIZE, [program(QUANTIZE, quantization), str(source), str(target), quantization])
+
+
+def convert(tool: str, folder: Path, target: Path, quantization: str, name: str) -> None:
+    """Converts a model's folder with the script `tool`, and this environment's packages."""
+    options = ["--outfile", str(target), "--outtype", quantization.lower(), "--model-name", name]
+    _run(CONVERT, [sys.executable, tool, str(folder), *options])
+
+
+def tokens_differ(path: Path, chat: Chat) -> bool | None:
+    """Whether llama.cpp reads a prompt with the GGUF file differently than training did; None if
+    `llama-tokenize` is not installed."""
+    if (tool := shutil.which(TOKENIZE)) is None:
+        return None
+    text = render(chat.tokenizer, [{"role": "user", "content": _CODE}], generation_prompt=True)
+    sent = text.removeprefix(chat.tokenizer.bos_token) if adds_bos(chat) else text
+    options = ["--model", str(path), "--stdin", "--ids", "--no-escape", "--log-disable"]
+    ids = json.loads(_run(TOKENIZE, [tool, *options], sent).splitlines()[-1])
+    return bool(ids != chat.tokenizer.encode(text, add_special_tokens=False))
+
+
+def _run(name: str, command: Sequence[str], given: str = "") -> str:
+    done = subprocess.run(
+        command, input=given, capture_output=True, encoding="utf-8", errors="replace"
+    )
+    if done.returncode:
+        lines = done.stderr.strip().splitlines() or [f"exit status {done.returncode}"]
+        errors = [line for line in lines if re.search("(?i)error|fail", line)]
+        raise ResourceError(f"{name} failed: {(errors or lines[-1:])[0].strip():.300}")
+    return done.stdout

@@ -1,0 +1,126 @@
+"""Uploads an adapter, a model or a GGUF file to the Hugging Face hub.
+
+Only files that loading needs are sent, without the paths and settings of the machine that trained.
+"""
+
+import json
+import re
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+from typing import Any
+
+from haloforge.console.secrets import redacted
+from haloforge.errors import InfraError, InputError, first_line
+from haloforge.export.files import companions
+from haloforge.model.adapter import INFO_FILE, read_info
+from haloforge.model.bases import is_revision
+from haloforge.model.card import correct_card
+from haloforge.model.names import is_model, model_in
+from haloforge.store.layout import PROBE
+
+Upload = dict[str, Path | bytes]
+"""A file, or its cleaned content, by its name in the repository."""
+_AS_THEY_ARE = re.compile(
+    r"(?:adapter_model|model(?:-\d+-of-\d+)?)\.safetensors|model\.safetensors\.index\.json"
+    r"|tokenizer\.(?:json|model)|(?:vocab|added_tokens|special_tokens_map|tekken)\.json|merges\.txt"
+    rf"|LICEN[SC]E.*|NOTICE.*|{re.escape(PROBE)}"
+)
+_TEXTS = re.compile(
+    rf"(?:\w+_)?config\.json|chat_template\.jinja|README\.md|{re.escape(INFO_FILE)}"
+)
+_PATH_KEYS = re.compile(r".*(?:name_or_path|_file)")
+_HUB_TOKEN = re.compile(r"\b(?:hf_|sk-)[A-Za-z0-9_-]{30,}")
+
+
+def upload_of(model: str) -> Upload:
+    """What to send of a GGUF file or a model's folder. Raises InputError if it is neither, or if a
+    text still holds a secret or a local path."""
+    path = Path(model_in(model)).expanduser().resolve()
+    if path.is_file():
+        with path.open("rb") as file:
+            if file.read(4) != b"GGUF":
+                raise InputError(f"{model}: expected a GGUF file or a model's folder")
+        upload: Upload = {path.name: path}
+        for name, beside in companions(path).items():
+            if beside.is_file():
+                sent_as = beside.name if name == "Modelfile" else name  # as the card names it
+                upload[sent_as] = _checked(beside, beside.read_text())
+        return upload
+    if not is_model(path):
+        raise InputError(f"{model}: expected a GGUF file, or a folder with an adapter or a model")
+    correct_card(path)
+    return dict(_files(path))
+
+
+def _files(folder: Path) -> Iterator[tuple[str, Path | bytes]]:
+    info = read_info(folder) if (folder / INFO_FILE).is_file() else None
+    for path in sorted(folder.iterdir()):
+        if _AS_THEY_ARE.fullmatch(path.name) and path.is_file():
+            yield path.name, path
+        elif _TEXTS.fullmatch(path.name):
+            text = path.read_text()
+            if info and path.name == INFO_FILE:
+                figures = {k: v for k, v in info.training.items() if isinstance(v, int | float)}
+                text = info.model_copy(update={"config": {}, "training": figures}).model_dump_json()
+            if info and not is_revision(info.base_digest):  # the base is a folder or in a bucket
+                base, public = (
+                    json.dumps(each, ensure_ascii=False)
+                    for each in (info.base, info.base_public_id)
+                )
+                text = text.replace(base, public)
+            if path.suffix == ".json":
+                text = json.dumps(_without_paths(json.loads(text)), indent=2, ensure_ascii=False)
+            yield path.name, _checked(path, text)
+
+
+def _without_paths(config: Mapping[str, Any]) -> dict[str, Any]:
+    """transformers and PEFT note the folders that they loaded from."""
+    cleaned = {}
+    for key, value in config.items():
+        if isinstance(value, dict):
+            value = _without_paths(value)
+        elif isinstance(value, str) and _PATH_KEYS.fullmatch(key) and value[:1] in ("/", "~", "."):
+            value = Path(value).name
+        cleaned[key] = value
+    return cleaned
+
+
+def _checked(path: Path, text: str) -> bytes:
+    folders = (Path.home(), Path.cwd(), path.parent)
+    local = [f"{folder}/" for folder in folders if folder.parent != folder]
+    for number, line in enumerate(text.splitlines(), 1):
+        is_secret = redacted(line) != line or _HUB_TOKEN.search(line)
+        if is_secret or any(re.search(rf"(?<![\w.]){re.escape(each)}", line) for each in local):
+            what = "a password or a key" if is_secret else "a path of this machine"
+            raise InputError(f"{path}, line {number}: it holds {what}, so nothing was sent")
+    return text.encode()
+
+
+def push(upload: Upload, repository: str, public: bool) -> str:
+    """Sends `upload` in one commit, and returns the repository's address. Raises InputError if the
+    hub refuses, or if the repository is public without `public`; InfraError if it fails."""
+    from httpx2 import HTTPError
+    from huggingface_hub import CommitOperationAdd, HfApi
+    from huggingface_hub.errors import HfHubHTTPError, HFValidationError, OfflineModeIsEnabled
+
+    api = HfApi()
+    try:
+        address = api.create_repo(repository, private=not public, exist_ok=True)
+        if not (public or api.repo_info(address.repo_id).private):
+            raise InputError(f"{repository} exists and is public; add --public to send to it")
+        files = [CommitOperationAdd(name, content) for name, content in upload.items()]
+        api.create_commit(address.repo_id, files, commit_message="Upload with haloforge")
+    except HFValidationError as error:
+        raise InputError(f"--repo {repository}: {first_line(error)}") from None
+    except HfHubHTTPError as error:
+        status = error.response.status_code
+        if status in (401, 403):
+            raise InputError(
+                f"{repository}: the hub refuses ({status}); set HF_TOKEN to a token that may write "
+                "there, or run `hf auth login`"
+            ) from None
+        kind = InfraError if status >= 500 or status == 429 else InputError
+        raise kind(f"{repository}: the hub answers {status} ({error.server_message})") from None
+    except (HTTPError, OfflineModeIsEnabled) as error:
+        raise InfraError(f"the hub cannot be reached ({first_line(error)}); try again") from None
+    return str(address)

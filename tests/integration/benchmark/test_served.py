@@ -1,0 +1,65 @@
+"""`benchmark run` of a model behind an OpenAI-compatible address."""
+
+import json
+
+import pytest
+
+from tests.support.fakes.scripted_llm import ScriptedLLM
+from tests.support.runs import jsonl
+
+pytestmark = [pytest.mark.ray, pytest.mark.compiler, pytest.mark.usefixtures("local_ray")]
+PROBLEMS = [
+    {"problem_id": f"p{n}", "prompt": f"Print {n}", "language": "python"}
+    | {"tests": [{"stdin": "", "stdout": str(n)}]}
+    for n in (1, 2, 3, 4)
+]
+
+
+def write(words):
+    """It is right for odd numbers. An engine would have stopped before the second block."""
+    number = int(words.split()[1])
+    return f"```python\nprint({number | 1})\n```\nOr:\n```python\nprint(0)\n```"
+
+
+def test_a_failure_is_no_wrong_answer_and_nothing_is_paid_twice(here, tmp_path, monkeypatch):
+    monkeypatch.setenv("HALOFORGE_API_KEY", "the-secret-key")
+    llm = ScriptedLLM(lambda words, time: "500" if "Print 3" in words and not time else "ok", write)
+    with llm.serving():
+        words = "benchmark", "run", "--model", llm.url, "--served-model", "another", "--samples", 1
+        words += "--prompts", jsonl(tmp_path / "p.jsonl", PROBLEMS), "--max-tokens", 77
+        words += "--output", tmp_path / "a", "--set", "generate.retries=0"
+        done = here(*words)
+        assert done.returncode == 4 and "1 of 4 requests have no answer" in done.stderr
+        assert not (tmp_path / "a/results.json").exists()
+        done = here(*words)
+        assert done.returncode == 0, done.stderr
+        result = json.loads((tmp_path / "a/results.json").read_text())
+        assert (result["measures"]["pass@1"]["mean"], result["complete"]) == (0.5, True)
+        assert [*llm.answered.values()] == [1] * 4 and llm.keys == {"Bearer the-secret-key"}
+        asked = {(each["model"], each["temperature"], each["max_tokens"]) for each in llm.bodies}
+        assert asked == {("another", 0, 77)}
+        llm.write = lambda words: "```python\nprint(1)\n```"
+        assert (
+            here(*words, "--served-model", "scripted", "--output", tmp_path / "b").returncode == 0
+        )
+    assert "-25.0" in here("benchmark", "compare", tmp_path / "a", tmp_path / "b").stdout
+    files = (path for path in tmp_path.rglob("*") if path.is_file())
+    assert not any(b"the-secret-key" in path.read_bytes() for path in files)
+
+
+def test_a_limit_on_tokens_stops_it(here, tmp_path):
+    with ScriptedLLM(write=write).serving() as llm:
+        words = (
+            "benchmark",
+            "run",
+            "--model",
+            llm.url,
+            "--max-tokens",
+            64,
+            "--output",
+            tmp_path / "a",
+        )
+        words += "--prompts", jsonl(tmp_path / "p.jsonl", PROBLEMS)
+        done = here(*words, "--set", "generate.max_tokens=300")
+    assert done.returncode == 3 and "generate.max_tokens is used up" in done.stderr
+    assert 0 < 30 * llm.answered.total() <= 300

@@ -1,0 +1,137 @@
+"""Exported files in a real llama-server and a real Ollama."""
+
+import json
+
+import pytest
+import torch
+from transformers import AutoModelForCausalLM, LlamaTokenizer
+
+from haloforge.console.progress import Report
+from haloforge.errors import InputError
+from haloforge.export.export import export_gguf
+from haloforge.model.bases import BUNDLED, resolve_base
+from haloforge.model.policy import resolve_policy
+from haloforge.tasks.chat import render, render_prompt
+from tests.support.builders.adapters import random_adapter
+from tests.support.builders.families import MISTRAL, make_family
+from tests.support.servers.local_llms import PATH, llama_server, ollama, post
+
+SYSTEM = 'You write "short" programs. {{ .System }} """\nNo prose.'
+QUESTION = {"role": "user", "content": "Write a Python function that adds 1024 to x.\n\n    def f"}
+CHATS = [
+    [QUESTION],
+    [{"role": "system", "content": "Be brief."}, QUESTION],
+    [{"role": "user", "content": "Hi"}, {"role": "assistant", "content": "Hello."}, QUESTION],
+]
+LLAMA3 = {"rope_type": "llama3", "factor": 8.0, "low_freq_factor": 1.0, "high_freq_factor": 4.0}
+SCALED = {"rope_theta": 1e4, "original_max_position_embeddings": 64}
+
+
+@pytest.fixture(scope="module", autouse=True)
+def tools():
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("PATH", PATH)
+        yield
+
+
+def exported(policy, output, quantization="F16"):
+    done = export_gguf(policy, output, quantization, True, False, Report())
+    assert done.same_tokens
+    return done.output
+
+
+@pytest.fixture(scope="module")
+def trained(tmp_path_factory):
+    """The real small model with an adapter and a system prompt, and its file."""
+    folder = tmp_path_factory.mktemp("trained")
+    adapter = random_adapter(resolve_base(BUNDLED).path, folder / "a", 0, std=0.005, system=SYSTEM)
+    policy = resolve_policy(str(adapter))
+    return policy, exported(policy, folder / "m.gguf")
+
+
+def as_trained(turns):
+    return (
+        turns if turns[0]["role"] == "system" else [{"role": "system", "content": SYSTEM}, *turns]
+    )
+
+
+def test_llama_server_sees_the_tokens_of_training_and_stops(trained):
+    policy, file = trained
+    with llama_server(file) as url:
+        for turns in CHATS:
+            wanted = render_prompt(policy.base.tokenizer(), as_trained(turns))
+            text = post(f"{url}/apply-template", messages=turns)["prompt"]
+            assert post(f"{url}/tokenize", content=text, add_special=True)["tokens"] == wanted
+            reply = post(
+                f"{url}/v1/chat/completions", messages=turns, temperature=0, max_tokens=400
+            )
+            assert reply["usage"]["prompt_tokens"] == len(wanted)
+            assert reply["choices"][0]["finish_reason"] == "stop"
+
+
+def test_ollama_sees_the_prompt_of_training_and_stops(trained):
+    policy, file = trained
+    tokenizer, options = policy.base.tokenizer(), {"temperature": 0, "num_predict": 400}
+    with ollama(file.with_suffix(".Modelfile"), "mine") as url:
+        for turns in CHATS:
+            asked = {"model": "mine", "messages": turns, "stream": False, "options": options}
+            shown = post(f"{url}/api/chat", **asked, _debug_render_only=True)["_debug_info"]
+            assert shown["rendered_template"] == render(tokenizer, as_trained(turns), True)
+            reply = post(f"{url}/api/chat", **asked)
+            assert reply["prompt_eval_count"] == len(render_prompt(tokenizer, as_trained(turns)))
+            assert reply["done_reason"] == "stop" and "<|" not in reply["message"]["content"]
+
+
+def test_llama_quantize_makes_other_types(trained, tmp_path):
+    policy, file = trained
+    assert exported(policy, tmp_path / "q.gguf", "Q4_K_M").stat().st_size < file.stat().st_size / 2
+    with pytest.raises(InputError, match=r"expected one of .*Q4_K_M"):
+        exported(policy, tmp_path / "x.gguf", "Q9")
+
+
+def with_sentencepiece(folder):
+    pieces = ["<unk>", "<s>", "</s>", *(f"<0x{byte:02X}>" for byte in range(256)), *"▁adefinotx"]
+    merges = [("▁", "▁"), ("d", "e"), ("de", "f"), ("▁", "def"), ("i", "n"), ("▁▁", "▁▁")]
+    vocabulary = {piece: at for at, piece in enumerate([*pieces, *map("".join, merges)])}
+    tokenizer = LlamaTokenizer(vocabulary, merges, add_bos_token=True)
+    tokenizer.chat_template = MISTRAL.template
+    tokenizer.save_pretrained(folder)
+
+
+@pytest.mark.parametrize(
+    ("family", "rope"),
+    [
+        ("qwen2.5", None),
+        ("qwen3", {"rope_type": "yarn", "factor": 32.0, **SCALED}),
+        ("llama3", LLAMA3 | SCALED),
+        ("llama3", {"rope_type": "linear", "factor": 4.0, "rope_theta": 1e4}),
+    ],
+)
+def test_llama_cpp_computes_what_transformers_does(tmp_path, family, rope):
+    make_family(family, base := tmp_path / "base")
+    model = AutoModelForCausalLM.from_pretrained(base, dtype=torch.float32)
+    for name, weight in model.named_parameters():  # or attention would hardly matter
+        if "norm" not in name:
+            torch.nn.init.normal_(weight, std=0.1)
+    for path in base.glob("model*"):
+        path.unlink()
+    model.config.rope_parameters = rope or model.config.rope_parameters
+    model.save_pretrained(base)
+    if rope and rope["rope_type"] == "linear":
+        with_sentencepiece(base)
+    else:  # llama.cpp wants at least one merge
+        rules = json.loads((base / "tokenizer.json").read_text())
+        vocabulary = rules["model"]["vocab"]
+        vocabulary["ĠĠ"], rules["model"]["merges"] = vocabulary.pop("Ā"), [["Ġ", "Ġ"]]
+        (base / "tokenizer.json").write_text(json.dumps(rules))
+    policy = resolve_policy(str(base))
+    ids = render_prompt(policy.base.tokenizer(), CHATS[2])
+    model = AutoModelForCausalLM.from_pretrained(base, dtype=torch.float32)
+    wanted = model(torch.tensor([ids])).logits[0, -1].log_softmax(-1).detach()
+    with llama_server(exported(policy, tmp_path / "m.gguf")) as url:
+        # Only the probabilities matter, and the server wants the token to be valid UTF-8.
+        asked = {"prompt": ids, "n_predict": 1, "n_probs": 20, "grammar": 'root ::= "a"'}
+        [first] = post(f"{url}/completion", **asked)["completion_probabilities"]
+    assert wanted.std() > 0.5
+    for each in first["top_logprobs"]:
+        assert each["logprob"] == pytest.approx(float(wanted[each["id"]]), abs=0.03)
