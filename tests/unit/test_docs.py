@@ -41,7 +41,7 @@ def test_every_page_is_in_the_table():
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
 def test_commands_are_accepted(page):
-    for line in COMMAND.findall(page.read_text()):
+    for line in COMMAND.findall(page.read_text().replace("\\\n", "")):
         words = shlex.split(re.split(r" [|>] ", line)[0], comments=True)[1:]
         if "," in words[-1] or not words:
             continue  # names of several commands, in a table
