@@ -43,7 +43,7 @@ def test_one_batch_and_the_numbers(printed, tiny_model, tmp_path):
     lora = LoraConfig(r=16, target_modules="all-linear", task_type="CAUSAL_LM")
     trainable, everything = get_peft_model(model, lora).get_nb_trainable_parameters()
     told = {line.split()[0]: line for line in done.stdout.splitlines() if line}
-    assert "12 (0 more have no answer token" in told["rows"]
+    assert "12 (0 more have no completion token" in told["rows"]
     assert "left out 1 of 13 rows" in done.stderr
     assert "steps          6 of up to 5 rows, 2 epochs" in done.stdout
     assert f"{everything:,}, of which {trainable:,} train" in told["parameters"]

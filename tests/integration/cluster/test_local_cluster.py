@@ -133,7 +133,7 @@ def test_a_job_outlives_who_follows_it(cluster, tmp_path):
     third = submit(cluster, tmp_path, *asked)
     assert third.returncode == 0, third.stdout + third.stderr
     assert f"job {name.removesuffix('1')}2: uploading" in third.stderr
-    assert f"all {ROWS} verdicts are there already" in third.stdout
+    assert f"all {ROWS} verdicts exist already" in third.stdout
 
 
 @contextmanager

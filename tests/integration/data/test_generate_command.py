@@ -161,7 +161,7 @@ def test_killed_while_asking_and_while_judging_it_ends_as_undisturbed(tmp_path, 
     assert runs.written() == expected
     assert told.startswith("0 requests to m, ")
     number = len(expected[0].splitlines())
-    assert f"out.jsonl: {number} conversations of {count} answers" in told
+    assert f"out.jsonl: {number} conversations from {count} completions" in told
     _feeds_what_follows(runs.folder / "out.jsonl", tiny_model, here)
 
 

@@ -213,7 +213,7 @@ def test_a_set_on_the_hub_is_streamed_at_its_commit(tmp_path):
         done = python(hub, tmp_path, "-m", "haloforge", "data", *words)
     assert done.returncode == 0, done.stderr
     assert "out/train.jsonl: 2 problems of 3 rows" in done.stdout
-    assert "1 not there: its prompt is an earlier row's" in done.stdout
+    assert "1 left out: its prompt is an earlier row's" in done.stdout
     found = lines(tmp_path / "out" / "train.jsonl")
     assert [row["source"] for row in found] == [
         f"open-r1/codeforces@{revision}, data/train-0.parquet, row {number}" for number in (1, 2)

@@ -34,7 +34,7 @@ def test_settings_and_toolchains_that_are_not_there(tmp_path, here):
     assert done.returncode == 2 and "did you mean 'gcc'" in done.stderr
     done = doctor("--json", "--set", "verify.unsafe_no_sandbox=true", cwd=tmp_path)
     assert done.returncode == 3 and checks(done)["sandbox"]["status"] == "fault"
-    assert done.stderr.startswith("halo-forge: error: what runs need is missing or wrong: ")
+    assert done.stderr.startswith("halo-forge: error: these checks failed: ")
     assert done.stderr.count("\n") == 1
 
 

@@ -207,7 +207,7 @@ def test_it_is_asked_for_data(server, tmp_path, monkeypatch, here):
 
     done = here(*command)
     assert done.returncode == 1, done.stderr
-    assert f"{output}: no answer holds" in done.stderr
+    assert f"{output}: no generated problem passed the checks" in done.stderr
     rejected = output.with_name("data.rejected.jsonl").read_text().splitlines()
     assert len({json.loads(line)["request"] for line in rejected}) == 3
     assert all(json.loads(line)["answer"] for line in rejected)

@@ -75,7 +75,7 @@ def test_a_failure_of_ours_lowers_no_score_and_shows():
 
 def test_a_problem_whose_tests_are_at_fault_is_left_out_for_all_models():
     """Also for one none of whose programs got to those tests."""
-    told = "Left out of all measures: 1 problem whose own tests are at fault: p1"
+    told = "Left out of all metrics: 1 problem whose own tests are at fault: p1"
     rows = [judged(0, 0, "passed"), judged(0, 1, "passed")]
     got_there = result([*rows, judged(1, 0, "problem_error"), judged(1, 1, "compile_error")])
     raw = result([*rows, judged(1, 0, "passed", raw="problem_error"), judged(1, 1, "infra_error")])

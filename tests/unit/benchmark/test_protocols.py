@@ -174,7 +174,7 @@ def test_a_result_names_its_protocol_and_what_was_done_otherwise():
 
     official, stored = of_suite(found.model_dump()), of_suite(None)
     assert "protocol official: EvalPlus 0.3.1" in results_table({"a": official})
-    assert "set otherwise: samples 10, not 1, " in results_table({"a": official})
+    assert "overridden: samples 10, not 1, " in results_table({"a": official})
     assert "protocol own" in results_table({"a": stored})
     assert "protocol" not in results_table({"a": first})
     assert "b: protocol is official, that of a own" in (

@@ -187,5 +187,5 @@ def test_a_test_file_of_another_run_is_named_and_stays(tmp_path):
     output = ["--output", str(tmp_path / "t.jsonl"), "--no-test"]
     done = CliRunner().invoke(data_group, ["prepare", "--dataset", "starter", *output])
     assert done.exit_code == 0, done.output
-    assert f"{tmp_path / 'test.jsonl'}: of another run; this one holds nothing out" in done.output
+    assert f"{tmp_path / 'test.jsonl'} is from another run; nothing was held out" in done.output
     assert (tmp_path / "test.jsonl").read_text() == "mine\n"

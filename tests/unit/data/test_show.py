@@ -80,7 +80,7 @@ def test_distributions_are_bars_with_counts():
     assert f"4-7 {'█' * 40} 3 (50%)" in lines
     assert "64-127 █████████████ 1 (17%)" in lines
     assert "8-15  0 (0%)" in lines
-    assert "tokens  least 0, median 6, 95% at most 77, most 100" in lines
+    assert "tokens  min 0, median 6, 95th percentile 77, max 100" in lines
     assert f"python {'█' * 20} 30 (30%)" in lines
     assert f"not given {'█' * 40} 100 (100%)" in lines
 

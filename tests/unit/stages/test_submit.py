@@ -165,7 +165,7 @@ def test_the_rows_that_an_entry_of_ones_own_names_go_along(here):
 def test_what_is_served_stays_where_it_is(here):
     (here / "models" / "raft").mkdir(parents=True)
     for model in ("models/raft", "coder=models/raft"):
-        with pytest.raises(InputError, match="is served from where it is; give an absolute path"):
+        with pytest.raises(InputError, match="are not uploaded; give an absolute path"):
             job_of("serve", ("--model", model))
     job, settings = job_of("serve", ("--model", str(here / "models" / "raft")))
     assert not job.files and settings.serve.models == [str(here / "models" / "raft")]
