@@ -297,4 +297,4 @@ def test_an_installed_package_needs_no_checkout(here):
     ran = subprocess.run(
         [sys.executable, *words[1:]], cwd="up", env=alone, capture_output=True, text=True
     )
-    assert ran.returncode == 0 and "Scores stored samples" in ran.stdout, ran.stderr
+    assert ran.returncode == 0 and "Scores stored completions" in ran.stdout, ran.stderr
