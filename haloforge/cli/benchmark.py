@@ -7,13 +7,16 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import click
 
 from haloforge.cli.options import (
+    DEFAULT_MODEL,
     FILE,
+    FORMATS,
     LOCAL,
     fresh_option,
     integers,
     setting,
     settings_of,
     shared_options,
+    verifier_option,
 )
 from haloforge.cli.starting import say_starting
 from haloforge.console.names import plural
@@ -27,53 +30,89 @@ _Command = TypeVar("_Command", bound=Callable[..., Any])
 _COMPARISON = "|".join(
     (
         r'\{\n  "reference": [^\n]*\n  "models": \{\n.*\n\}\n',
-        r"\| measure \|[^\n]*\n((\|[^\n]*\||- warning: [^\n]*|)\n)*Means over problems [^\n]*\n",
-        r"measure  .*\nby problem  .*; mean over problems \[95% interval by bootstrap\]\n"
+        r"\| (metric|measure) \|[^\n]*\n"
+        r"((\|[^\n]*\||- warning: [^\n]*|)\n)*Means over problems [^\n]*\n",
+        r"(metric|measure)  .*\nby problem  .*; mean over problems \[95% interval by bootstrap\]\n"
         r"(([^\n]*(; sandbox |: INCOMPLETE, )|Left out of |No problem has tests: |protocol )"
         r"[^\n]*\n)*",
     )
 )
-"""Matches the files that `compare` writes: JSON, Markdown or text."""
+"""Matches the files that `compare` writes: JSON, Markdown or text. Earlier versions headed the
+first column `measure`."""
 _OPTIONS = (
     click.option(
         "--model",
         "models",
         multiple=True,
-        help="An adapter, a model folder, a Hugging Face id, or a server such as http://HOST/v1. "
-        "May be repeated.",
+        help="The model to evaluate: an adapter, a run or a model folder, a Hugging Face id, or "
+        "a server such as http://HOST/v1. Repeat it to compare models.  [default: "
+        f"{DEFAULT_MODEL}]",
     ),
     setting(
         "benchmark.served_model",
-        "The model's name on the server, whose key is read from HALOFORGE_API_KEY.  [default: the "
-        "first that it lists]",
+        "The model's name on the server, if --model is a server. The API key is read from "
+        "HALOFORGE_API_KEY.  [default: the first model that the server lists]",
     ),
-    setting("verify.verifier", "Toolchain that judges.  [default: auto]"),
+    verifier_option,
     setting(
         "benchmark.protocol",
-        "How suites are asked, sampled and judged.  [default: official]",
+        "How a suite is prompted, sampled and scored. official follows the harness behind "
+        "its published scores. own treats it like any other problems.  [default: official]",
         click.Choice(["official", "own"]),
     ),
-    setting("benchmark.samples", "Per problem.  [default: 10, or the suite's]", int),
-    setting("benchmark.k", "[default: 1,5,10, or fewer, or the suite's]", callback=integers),
-    setting("benchmark.temperature", "[default: 0.7, or the suite's]", float),
-    setting("rollout.max_tokens", "[default: 1024, or the suite's]", int),
+    setting(
+        "benchmark.samples",
+        "Completions to sample for each problem. With 1, decoding is greedy.  [default: 10, "
+        "or the suite's]",
+        int,
+    ),
+    setting(
+        "benchmark.k",
+        "The values of k for pass@k and compile@k. None may exceed --samples.  [default: "
+        "1,5,10 as far as --samples allows, or the suite's]",
+        callback=integers,
+        metavar="K,K,...",
+    ),
+    setting(
+        "benchmark.temperature", "Sampling temperature.  [default: 0.7, or the suite's]", float
+    ),
+    setting(
+        "rollout.max_tokens",
+        "Maximum tokens in a completion.  [default: 1024, or the suite's]",
+        int,
+    ),
     click.option(
         "--output",
-        help="Folder, here or s3://, gs://.  [default: beside the model, or models/benchmark]",
+        help="The folder for the results: a local path, s3:// or gs://.  [default: beside a "
+        "trained model, or in models/benchmark]",
     ),
-    setting("benchmark.limit", "Of the problems.  [default: all]", int),
+    setting(
+        "benchmark.limit",
+        "Use only a fixed subset of N problems.  [default: all]",
+        int,
+        metavar="N",
+    ),
     setting(
         "benchmark.prompt_style",
-        "How suites ask.  [default: auto, by the model's chat template]",
+        "How a suite's problems are prompted: instruct as a chat turn, base as text to "
+        "continue. auto decides by the model's chat template.  [default: auto]",
         click.Choice(["auto", "instruct", "base"]),
     ),
     click.option(
         "--data",
         "benchmark__data_dir",
-        help="Folder of the suites' data.  [default: ~/.cache/haloforge/suites]",
+        help="The folder with the suites' data files.  [default: ~/.cache/haloforge/suites]",
     ),
-    setting("benchmark.from_date", "Of LiveCodeBench: as 2024-09-01."),
-    setting("benchmark.to_date", "Of LiveCodeBench: the last day."),
+    setting(
+        "benchmark.from_date",
+        "Use only LiveCodeBench problems from this day on.",
+        metavar="YYYY-MM-DD",
+    ),
+    setting(
+        "benchmark.to_date",
+        "Use only LiveCodeBench problems up to and including this day.",
+        metavar="YYYY-MM-DD",
+    ),
     json_option,
     shared_options,
 )
@@ -88,19 +127,28 @@ def measure_options(command: _Command) -> _Command:
 
 @click.group("benchmark")
 def benchmark_group() -> None:
-    """Measuring how often a model's programs compile and pass."""
+    """Evaluates how often a model's programs compile and pass their tests."""
 
 
 @benchmark_group.command("run")
-@setting("benchmark.prompts", "Or suite/NAME.  [default: starter/test]")
+@setting(
+    "benchmark.prompts",
+    f"The problems to evaluate on: a file ({FORMATS}), a bundled set such as starter/test, "
+    "or suite/NAME.  [default: starter/test]",
+)
 @measure_options
 def run(
     models: tuple[str, ...], output: str | None, as_json: bool, fresh: bool, **options: Any
 ) -> None:
-    """compile@k and pass@k with 95% intervals; greedy where --samples is 1.
+    """Evaluates models on a set of problems.
 
-    Several models are each measured into a folder of their own (below --output where that is
-    given) and compared to the first; those of one base share its running engines.
+    Reports compile@k and pass@k with 95% confidence intervals. If you give several models, each
+    gets its own folder (inside --output, if given) and is compared with the first. Models with the
+    same base model share the running engines.
+
+    \b
+    Example:
+        halo-forge benchmark run --model models/raft --prompts data/test.jsonl
     """
     settings = settings_of(model=models[0] if models else None, **options)
     from haloforge.stages.preflight import check_benchmark
@@ -113,7 +161,14 @@ def run(
 
 
 @benchmark_group.command("eval")
-@click.option("--suite", "suites", required=True, help="Names, such as humaneval,mbpp.")
+@click.option(
+    "--suite",
+    "suites",
+    required=True,
+    help="The suites to evaluate on, separated by commas: humaneval, humaneval-plus, mbpp, "
+    "mbpp-validation, mbpp-plus, livecodebench, multipl-e-cpp, multipl-e-rust, "
+    "multipl-e-go, multipl-e-java or multipl-e-javascript.",
+)
 @measure_options
 def evaluate(
     suites: str,
@@ -123,7 +178,15 @@ def evaluate(
     fresh: bool,
     **options: Any,
 ) -> None:
-    """`run` on suites that others know, with one engine start for models of one base."""
+    """Evaluates models on standard suites such as HumanEval and MBPP.
+
+    It works like `benchmark run`, once for each suite. The engines start only once for all models
+    with the same base model.
+
+    \b
+    Example:
+        halo-forge benchmark eval --model models/raft --suite humaneval,mbpp
+    """
     settings = settings_of(model=models[0] if models else None, **options)
     from haloforge.stages.preflight import check_suites
 
@@ -184,7 +247,7 @@ def _plan(settings: "Settings", folders: Mapping[str, Path], fresh: bool) -> str
         settings = as_begun(settings, next(iter(folders.values())))
     chosen, sampling = with_protocol(settings).benchmark, benchmark_sampling(settings)
     return (
-        f"benchmark: {chosen.prompts}, {plural(chosen.samples, 'sample')} a problem, "
+        f"benchmark: {chosen.prompts}, {plural(chosen.samples, 'sample')} per problem, "
         f"k {','.join(map(str, chosen.k))}, temperature {sampling.temperature:g}, "
         f"at most {sampling.max_tokens} tokens, into {', '.join(map(shown, folders.values()))}"
     )
@@ -198,14 +261,28 @@ def _plan(settings: "Settings", folders: Mapping[str, Path], fresh: bool) -> str
     type=click.Choice(["terminal", "markdown", "json"]),
     default="terminal",
     show_default=True,
+    help="The format of the comparison.",
 )
-@click.option("--output", type=FILE, help="A new file, or an earlier comparison.")
+@click.option(
+    "--output",
+    type=FILE,
+    help="Write the comparison to this file instead of printing it. An existing file is replaced "
+    "only if it is an earlier comparison.",
+)
 @click.option("--json", "as_json", is_flag=True, help="The same as --format json.")
 @fresh_option
 def compare_command(
     results: tuple[Path, ...], form: str, output: Path | None, as_json: bool, fresh: bool
 ) -> None:
-    """Paired differences of RESULTS, folders with a results.json, to the first of them."""
+    """Compares finished benchmarks, problem by problem.
+
+    Each of RESULTS is a benchmark's output folder, with a results.json. The others are compared
+    with the first, as paired differences with 95% confidence intervals.
+
+    \b
+    Example:
+        halo-forge benchmark compare scores/base scores/raft --format markdown
+    """
     from haloforge.benchmark.compare import compare, read_results
     from haloforge.cli.render.comparison import comparison_json, comparison_markdown
     from haloforge.cli.render.tables import comparison_table

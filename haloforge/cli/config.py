@@ -16,16 +16,30 @@ if TYPE_CHECKING:
 
 @click.command("config")
 @click.argument("words", nargs=-1)
-@click.option("--resolved", is_flag=True, help="The result of --config and --set, as YAML.")
-@click.option("--markdown", is_flag=True, help="As the tables of docs/configuration.md.")
+@click.option(
+    "--resolved",
+    is_flag=True,
+    help="Print all settings as YAML, after applying --config and --set.",
+)
+@click.option(
+    "--markdown",
+    is_flag=True,
+    help="Print the settings as Markdown tables, as in docs/configuration.md.",
+)
 @json_option
 @given_options
 def config_command(
     words: tuple[str, ...], resolved: bool, markdown: bool, as_json: bool, **given: Any
 ) -> None:
-    """Lists all settings, or those whose key or meaning contains each of WORDS.
+    """Lists the settings with their types, defaults and descriptions.
 
-    Any of them goes into a YAML file for --config, or on a command line as --set KEY=VALUE.
+    With WORDS, it lists only the settings whose key or description contains all of them. Give a
+    setting in a YAML file with --config, or on the command line with --set KEY=VALUE.
+
+    \b
+    Example:
+        halo-forge config learning rate
+        halo-forge config --resolved --config recipe/demo
     """
     if resolved:
         from haloforge.config import dumped
@@ -42,7 +56,7 @@ def config_command(
     ]
     if not matches:
         raise click.UsageError(
-            f"no setting has {' and '.join(map(repr, words))} in its key or meaning"
+            f"no setting has {' and '.join(map(repr, words))} in its key or description"
         )
     lines = _tables(matches) if markdown else _lines(matches)
     show(as_json, lambda: [each._asdict() for each in matches], lambda: "\n".join(lines))

@@ -1,5 +1,6 @@
 """`halo-forge data`."""
 
+import os
 from dataclasses import asdict
 from pathlib import Path
 from shlex import quote
@@ -10,7 +11,7 @@ import click
 from haloforge.cli.data_generate import generate_command
 from haloforge.cli.data_mine import mine_command
 from haloforge.cli.data_tools import prompts_command, show_command, split_command
-from haloforge.cli.options import FILE, PLACE, purpose_option, settings_of, shared_options
+from haloforge.cli.options import FILE, FORMATS, PLACE, purpose_option, settings_of, shared_options
 from haloforge.cli.starting import needs_ray, processing, say_starting
 from haloforge.console.names import plural
 from haloforge.console.output import json_option, show, standard_output, to_stderr
@@ -18,10 +19,13 @@ from haloforge.console.output import json_option, show, standard_output, to_stde
 if TYPE_CHECKING:
     from haloforge.data.prepare import Prepared
 
+_NO_OUTPUT = Path(os.devnull, "train.jsonl")
+"""Stands in for --output in a dry run. No file can be there or beside it, so nothing conflicts."""
+
 
 @click.group("data")
 def data_group() -> None:
-    """Data sets: rows to train on, and problems to solve."""
+    """Prepares and checks datasets: conversations for SFT, problems for RAFT and benchmarks."""
 
 
 for tool in (generate_command, mine_command, split_command, show_command, prompts_command):
@@ -42,32 +46,72 @@ def field_map(
 
 
 @data_group.command("prepare")
-@click.option("--list", "listing", is_flag=True, help="Show the known data sets, or one in full.")
 @click.option(
-    "--dataset", type=PLACE, help="A name from --list, rows of your own, or an entry in YAML."
+    "--list",
+    "listing",
+    is_flag=True,
+    help="List the known datasets. With --dataset, show the details of that one.",
 )
 @click.option(
-    "--from", "copy", type=PLACE, help="A copy of the named set: file, folder, s3:// or gs://."
+    "--dataset",
+    type=PLACE,
+    help=f"A name from --list, a file or folder of your rows ({FORMATS}), or a YAML file that "
+    "describes a dataset.",
 )
-@click.option("--output", type=FILE, help="JSONL to write.")
-@purpose_option("Rows that train, or problems.  [default: what the data set is]")
+@click.option(
+    "--from",
+    "copy",
+    type=PLACE,
+    help="Read the named dataset from this copy instead of downloading it: a file, a folder, "
+    "s3:// or gs://.",
+)
+@click.option(
+    "--output", type=FILE, help="The JSONL file to write. Not needed with --list or --dry-run."
+)
+@purpose_option(
+    "What to write: sft for conversations, problems for RAFT and benchmarks.  [default: "
+    "inferred from the dataset]"
+)
 @click.option(
     "--map",
     "fields",
     multiple=True,
     metavar="FIELD=COLUMN",
     callback=field_map,
-    help="A column of your own rows, such as prompt=question.",
+    help="Read a field from a column of your file, such as prompt=question. May be repeated.",
 )
-@click.option("--language", help="c, cpp or python, for problems that name none.")
-@click.option("--model", help="Render 'text' by this model's chat template, not ChatML.")
 @click.option(
-    "--test-fraction", default=0.1, show_default=True, type=click.FloatRange(0, 1, max_open=True)
+    "--language",
+    help="The language of problems that name none: c, cpp, python, rust, go, java, javascript, "
+    "typescript, csharp, lua, bash or sql.",
 )
-@click.option("--seed", default=0, show_default=True)
-@click.option("--no-test", "keep_all", is_flag=True, help="Hold nothing out.")
-@click.option("--allow-test-data", is_flag=True, help="Take rows of a test set.")
-@click.option("--dry-run", is_flag=True, help="Show what the first rows become, and end.")
+@click.option(
+    "--model",
+    help="Render the `text` field of conversations with this model's chat template.  [default: "
+    "ChatML]",
+)
+@click.option(
+    "--test-fraction",
+    default=0.1,
+    show_default=True,
+    type=click.FloatRange(0, 1, max_open=True),
+    help="The fraction of problems to hold out, unless the dataset has its own test split.",
+)
+@click.option(
+    "--seed",
+    default=0,
+    show_default=True,
+    help="The random seed that chooses the held-out problems.",
+)
+@click.option(
+    "--no-test", "keep_all", is_flag=True, help="Hold out nothing, and write no test.jsonl."
+)
+@click.option(
+    "--allow-test-data",
+    is_flag=True,
+    help="Accept a benchmark's test data, which is refused so that nobody trains on it by mistake.",
+)
+@click.option("--dry-run", is_flag=True, help="Show the first converted rows, and write nothing.")
 @json_option
 @shared_options
 def prepare_command(
@@ -86,10 +130,16 @@ def prepare_command(
     fresh: bool,
     **choices: Any,
 ) -> None:
-    """Writes a data set to OUTPUT and held-out problems to test.jsonl beside it.
+    """Converts a dataset to conversations or problems.
 
-    OUTPUT.meta.json says what was read, and what was left out and why. Only files that this command
-    wrote from the same data set are replaced.
+    Training rows go to the --output file, and held-out problems to test.jsonl beside it.
+    OUTPUT.meta.json records what was read, and what was left out and why. The command overwrites
+    only files that it wrote from the same dataset.
+
+    \b
+    Example:
+        halo-forge data prepare --list
+        halo-forge data prepare --dataset starter --output data/train.jsonl
     """
     from haloforge.data.plan import catalogue, plan
     from haloforge.data.prepare import prepare, preview
@@ -100,12 +150,13 @@ def prepare_command(
 
         show(as_json, catalogue_tree, lambda: _listing(catalogue(), dataset))
         return
-    if dataset is None or output is None:
-        raise click.UsageError("give --dataset and --output (or --list)")
+    if dataset is None or (output is None and not dry_run):
+        needed = "--dataset" if dry_run else "--dataset and --output"
+        raise click.UsageError(f"give {needed} (or --list)")
     settings = settings_of(config, assignments, address)
     source = find_source(dataset, copy, fields, allow_test_data)
-    planned = plan(source, output, template=_template(model), **choices)
-    outputs = planned.outputs(fresh)
+    planned = plan(source, output or _NO_OUTPUT, template=_template(model), **choices)
+    outputs = planned.outputs(fresh) if output is not None else None
     if dry_run:
         from haloforge.cli.render.rows import print_preview
 
@@ -127,7 +178,7 @@ def _listing(rows: list[dict[str, str]], name: str | None) -> str:
     if name is None:
         head = ["name", "languages", "uses", "tests", "licence"]
         lines = columns([head, *([row[key] for key in head] for row in rows)])
-        return "\n".join([*lines, "", "More of one: halo-forge data prepare --list --dataset NAME"])
+        return "\n".join([*lines, "", "For details: halo-forge data prepare --list --dataset NAME"])
     for row in rows:
         if row["name"] == name:
             return "\n".join(f"{key}: {value}" for key, value in row.items())
@@ -144,7 +195,7 @@ def _template(model: str | None) -> str | None:
     folder = str(resolve_policy(model).base.path)
     if tokenizer_in(folder).has_own_template:
         return folder
-    to_stderr(f"{model}: its tokenizer has no chat template, so text is ChatML")
+    to_stderr(f"{model}: its tokenizer has no chat template, so the `text` field uses ChatML")
     return None
 
 
@@ -153,52 +204,96 @@ def _summary(done: "Prepared") -> str:
     from haloforge.tasks.problems import untested_warning
 
     what = "conversations" if done.purpose == "sft" else "problems"
+    left_out = dict(done.left_out)
+    held_out = left_out.pop(f"held out, for {TEST_FILE}", 0)
     lines = [f"{done.output}: {done.rows} {what} of {done.read} rows"]
-    lines += [f"  {count} not there: {reason}" for reason, count in done.left_out.items()]
+    lines += [f"  {count} left out: {reason}" for reason, count in left_out.items()]
     if done.test_output:
-        lines.append(f"{done.test_output}: {plural(done.test_rows, 'problem')} held out")
+        amount = plural(done.test_rows, "problem")
+        if held_out > done.test_rows:
+            amount = f"{held_out} rows ({plural(done.test_rows, 'distinct problem')})"
+        lines.append(f"{amount} held out in {done.test_output}")
     elif (other := done.output.with_name(TEST_FILE)).exists():
-        lines.append(f"{other}: of another run; this one holds nothing out")
+        lines.append(f"{other} is from another run; nothing was held out")
     if untested := untested_warning(done.untested, done.rows + done.test_rows):
         lines.append(untested)
     if done.purpose == "problems":
         command = f"halo-forge data validate {quote(str(done.output))}"
-        lines.append(f"To judge its reference solutions by their tests: {command}")
+        lines.append(f"To run the reference solutions against their tests: {command}")
     return "\n".join(lines)
 
 
 @data_group.command("validate")
 @click.argument("files", nargs=-1, required=True, type=PLACE)
-@click.option("--report", type=FILE, help="Write the findings as JSON.")
+@click.option("--report", type=FILE, help="Write the findings to this JSON file.")
 @click.option(
     "--fix",
     type=FILE,
-    help="Write the good rows there, the others to NAME.rejected.jsonl beside it.",
+    help="Write the valid rows to this JSONL file, and the others to NAME.rejected.jsonl beside "
+    "it.",
 )
-@purpose_option("What all rows should be.  [default: what each looks like]")
-@click.option("--model", help="Whose tokens are counted.  [default: smollm2-135m]")
-@click.option("--max-tokens", type=click.IntRange(1), help="A longer row is wrong.")
-@click.option("--max-length", type=click.IntRange(1), help="Report the share of longer rows.")
+@purpose_option(
+    "What every row must be: sft for a conversation, problems for a problem.  [default: "
+    "inferred for each row]"
+)
+@click.option(
+    "--model", help="The model whose tokenizer counts the tokens.  [default: smollm2-135m]"
+)
+@click.option(
+    "--max-tokens",
+    type=click.IntRange(1),
+    help="Treat rows of more than N tokens as invalid.  [default: 32768]",
+    metavar="N",
+)
+@click.option(
+    "--max-length",
+    type=click.IntRange(1),
+    help="Report the fraction of rows that exceed a training length of N tokens.  [default: 2048]",
+    metavar="N",
+)
 @click.option(
     "--similar",
     type=click.FloatRange(0, 1, min_open=True),
-    help="Jaccard similarity of near duplicates.",
+    help="The Jaccard similarity at which two rows count as near duplicates.  [default: 0.8]",
 )
 @click.option(
-    "--against", multiple=True, type=PLACE, help="A benchmark of your own; may be repeated."
+    "--against",
+    multiple=True,
+    type=PLACE,
+    help="Also check for contamination with this benchmark, such as your test.jsonl. May be "
+    "repeated.",
 )
 @click.option(
     "--overlap",
     type=click.FloatRange(0, 1, min_open=True),
-    help="Share of a benchmark prompt's 8-grams that makes a row contaminated.",
+    help="A row is contaminated if it contains this fraction of a benchmark prompt's 8-grams.  "
+    "[default: 0.7]",
 )
-@click.option("--no-contamination", is_flag=True, help="Compare with no benchmark.")
-@click.option("--no-references", is_flag=True, help="Run no reference and no wrong program.")
-@click.option("--strength", is_flag=True, help="Also judge small mutations of each reference.")
 @click.option(
-    "--weak", type=FILE, help="Write the ids of problems with weak tests, for raft.exclude."
+    "--no-contamination", is_flag=True, help="Skip the check for contamination with benchmarks."
 )
-@click.option("--listed", type=click.IntRange(0), help="Rows of each kind named in the report.")
+@click.option(
+    "--no-references",
+    is_flag=True,
+    help="Run no code: skip the reference solutions, and the wrong programs that reveal weak "
+    "tests.",
+)
+@click.option(
+    "--strength",
+    is_flag=True,
+    help="Also check that the tests reject small mutations of each reference solution.",
+)
+@click.option(
+    "--weak",
+    type=FILE,
+    help="Write the ids of problems with weak tests to this file, for the setting raft.exclude.",
+)
+@click.option(
+    "--listed",
+    type=click.IntRange(0),
+    help="List at most N rows for each kind of finding.  [default: 20]",
+    metavar="N",
+)
 @json_option
 @shared_options
 def validate_command(
@@ -217,10 +312,16 @@ def validate_command(
     weak: Path | None = None,
     **limits: Any,
 ) -> None:
-    """Checks rows that train, or problems. Exits with 1 where rows are wrong.
+    """Checks conversations or problems before you train on them.
 
-    Near duplicates, weak tests and references that could not be judged are warnings, not errors.
-    Only files that this command wrote from the same FILES are replaced.
+    FILES are files (JSONL, JSON, CSV, TSV, XLSX, Parquet or Arrow) or folders of them. The exit
+    code is 1 if any row is invalid. Near duplicates, weak tests and reference solutions that could
+    not be run are only warnings. The command overwrites only files that it wrote from the same
+    FILES.
+
+    \b
+    Example:
+        halo-forge data validate data/train.jsonl --fix data/clean.jsonl
     """
     from haloforge.data.validate.fix import ids_output, outputs_of, write_ids
     from haloforge.data.validate.here import Here
@@ -231,9 +332,9 @@ def validate_command(
 
     settings = settings_of(config, assignments, address, model=model)
     if against and no_contamination:
-        raise click.UsageError("--against needs the comparison that --no-contamination leaves out")
+        raise click.UsageError("--against cannot be used with --no-contamination")
     if limits["strength"] and no_references:
-        raise click.UsageError("--strength needs the references that --no-references leaves out")
+        raise click.UsageError("--strength cannot be used with --no-references")
     set_limits = {name: value for name, value in limits.items() if value is not None}
     rules = Rules(contamination=not no_contamination, references=not no_references, **set_limits)
     inputs = files_of(files)

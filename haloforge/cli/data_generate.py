@@ -22,17 +22,50 @@ if TYPE_CHECKING:
 
 
 @click.command("generate")
-@click.option("--list", "listing", is_flag=True, help="Show the known topics and backends.")
-@click.option("--topic", type=PLACE, help="A name from --list, or a YAML file of your own.")
-@click.option("--backend", help="A name from --list, or the URL of an OpenAI-compatible API.")
-@click.option("--output", type=FILE, help="JSONL to write.")
-@click.option("--model", "writer", help="Who writes.  [default: the backend's]")
-@click.option("--count", type=click.IntRange(1), help="Requests.  [default: the backend's]")
-@purpose_option("Rows that train (with their tests), or problems.  [default: sft]", default="sft")
-@click.option("--dry-run", is_flag=True, help="Say what it will cost, and stop.")
-@setting("generate.in_flight", "Requests at once.  [default: 16, with Ollama 1]", int)
-@setting("generate.requests_per_minute", "[default: as many as are answered]", float)
-@setting("generate.max_tokens", "Tokens to pay for at most, in all.", int)
+@click.option("--list", "listing", is_flag=True, help="List the included topics and backends.")
+@click.option(
+    "--topic",
+    type=PLACE,
+    help="What the problems are about: a topic from --list, or a YAML file with a custom topic.",
+)
+@click.option(
+    "--backend",
+    help="The API to call: openai, deepseek, anthropic, ollama, haloforge, or the URL of an "
+    "OpenAI-compatible API.",
+)
+@click.option("--output", type=FILE, help="The JSONL file to write.")
+@click.option(
+    "--model",
+    "writer",
+    help="The model that writes the problems.  [default: the backend's, see --list]",
+)
+@click.option(
+    "--count",
+    type=click.IntRange(1),
+    help="The number of problems to request.  [default: the backend's, see --list]",
+)
+@purpose_option(
+    "What to write: sft for conversations with their tests, problems for RAFT and "
+    "benchmarks.  [default: sft]",
+    default="sft",
+)
+@click.option("--dry-run", is_flag=True, help="Estimate the cost, and generate nothing.")
+@setting(
+    "generate.in_flight",
+    "Maximum number of concurrent requests.  [default: 16, or 1 with ollama]",
+    int,
+)
+@setting(
+    "generate.requests_per_minute",
+    "Maximum requests per minute, including retries.  [default: no limit]",
+    float,
+)
+@setting(
+    "generate.max_tokens",
+    "The token budget for the whole output, counting both prompts and completions.  "
+    "[default: no limit]",
+    int,
+)
 @json_option
 @shared_options
 def generate_command(
@@ -48,11 +81,16 @@ def generate_command(
     fresh: bool,
     **options: Any,
 ) -> None:
-    """Has an LLM write problems with tests and solutions, and keeps those that hold.
+    """Generates problems, tests and solutions with an LLM.
 
-    Each solution must pass its tests in the sandbox. Answers are stored in OUTPUT.answers as they
-    come, and none is requested twice; NAME.rejected.jsonl holds the rejected ones with the reason.
-    Only files that this command wrote for the same topic and model are replaced.
+    It keeps the problems whose solution passes its tests in the sandbox. The others go to
+    NAME.rejected.jsonl, with the reason. Completions are saved in OUTPUT.answers as they arrive, so
+    a repeated command requests none of them again. The command overwrites only files that it wrote
+    for the same topic and model.
+
+    \b
+    Example:
+        halo-forge data generate --topic rust_async --backend ollama --output rust.jsonl
     """
     from haloforge.cli.render.data_trees import cost_tree, generated_tree, listing_tree
     from haloforge.data.generate import generate as command
@@ -60,7 +98,7 @@ def generate_command(
 
     if listing:
         rows = ("\n".join(f"{k}: {v}" for k, v in row.items()) for row in command.listing())
-        more = "Or a topic of your own in YAML, and any URL of an OpenAI-compatible API."
+        more = "--topic also takes a YAML file, and --backend the URL of an OpenAI-compatible API."
         show(as_json, listing_tree, lambda: "\n\n".join([*rows, more]))
         return
     if topic is None or backend is None or output is None:
@@ -84,11 +122,11 @@ def generate_command(
     show(as_json, lambda: generated_tree(planned, asked, kept), lambda: _text(planned, asked, kept))
     if asked.given_up:
         raise InfraError(
-            f"{asked.given_up} requests were not answered ({asked.why}); the same command asks "
-            "for them again"
+            f"{asked.given_up} requests were not answered ({asked.why}); repeat the command to "
+            "retry them"
         )
     if not kept.rows:
-        raise HaloforgeError(f"{planned.output}: no answer holds")
+        raise HaloforgeError(f"{planned.output}: no generated problem passed the checks")
 
 
 @contextmanager
@@ -104,12 +142,14 @@ def _text(planned: "Plan", asked: "RequestCounts", kept: "Kept") -> str:
     from haloforge.data.validate.fix import rejected_path
 
     what = "conversations" if planned.purpose == "sft" else "problems"
-    lines = [f"{planned.output}: {kept.rows} {what} of {kept.read} answers"]
-    lines += [f"  {number} not there: {reason}" for reason, number in kept.left_out.most_common()]
+    lines = [f"{planned.output}: {kept.rows} {what} from {kept.read} completions"]
+    lines += [f"  {number} left out: {reason}" for reason, number in kept.left_out.most_common()]
     if kept.left_out:
-        lines.append(f"{rejected_path(planned.output)}: those, and why")
+        lines.append(f"{rejected_path(planned.output)}: the rejected completions, with reasons")
     if kept.left_out["cut_off"]:
-        lines.append("--set generate.answer_tokens=N requests longer answers for those cut off")
+        lines.append(
+            "Some completions were cut off. Allow more with --set generate.answer_tokens=N"
+        )
     if asked.capped:
-        lines.append("--max-tokens is reached: the rest was not asked for")
+        lines.append("The --max-tokens budget is used up, so the remaining requests were not sent")
     return "\n".join(lines)

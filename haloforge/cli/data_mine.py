@@ -30,24 +30,26 @@ if TYPE_CHECKING:
     default=0.2,
     show_default=True,
     type=click.FloatRange(0, 1, max_open=True),
-    help="The share of problems to hold out, in whole files.",
+    help="The fraction of problems to hold out, in whole files.",
 )
 @click.option(
     "--prompt-tokens",
     default=768,
     show_default=True,
     type=click.IntRange(1),
-    help="The most tokens of a prompt, with its context.",
+    help="Maximum tokens in a prompt, including its context.",
 )
 @click.option(
     "--answer-tokens",
     default=512,
     show_default=True,
     type=click.IntRange(1),
-    help="The most tokens of a function's body.",
+    help="Maximum tokens in a function's body.",
 )
-@setting("model", "The model whose tokens are counted.  [default: smollm2-135m]")
-@click.option("--seed", type=int, help="Chooses the held-out files.  [default: 0]")
+@setting("model", "The model whose tokenizer counts the tokens.  [default: smollm2-135m]")
+@click.option(
+    "--seed", type=int, help="The random seed that chooses the held-out files.  [default: 0]"
+)
 @json_option
 @shared_options
 def mine_command(

@@ -12,23 +12,34 @@ from haloforge.console.output import json_option, show, standard_output, to_stde
 
 @click.command("split")
 @click.argument("file", type=PLACE)
-@click.option("--output", required=True, type=FOLDER, help="Folder to write.")
+@click.option(
+    "--output",
+    required=True,
+    type=FOLDER,
+    help="The folder to write to. Each part becomes NAME.jsonl.",
+)
 @click.option(
     "--parts",
     default="train=0.8,validation=0.1,test=0.1",
     show_default=True,
-    help="Names and shares of the parts.",
+    help="The name and fraction of each part. The fractions must add up to 1.",
 )
-@click.option("--seed", type=int, help="[default: 0]")
+@click.option("--seed", type=int, help="The random seed that assigns rows to parts.  [default: 0]")
 @json_option
 @shared_options
 def split_command(
     file: str, output: Path, parts: str, as_json: bool, fresh: bool, **options: Any
 ) -> None:
-    """Splits FILE into parts; rows of a prompt, a problem or a group stay together.
+    """Splits a dataset into training, validation and test parts.
 
-    Each difficulty is split by the same shares. Lines are copied unchanged and in order, their part
-    depends on the seed alone. Only files that this command wrote from the same FILE are replaced.
+    FILE is a file (JSONL, JSON, CSV, TSV, XLSX, Parquet or Arrow) or a folder of them. Rows with
+    the same prompt, problem or group stay together, and each difficulty is split by the same
+    fractions. Rows are copied unchanged and in order, and the same seed gives the same split. The
+    command overwrites only files that it wrote from the same FILE.
+
+    \b
+    Example:
+        halo-forge data split rows.jsonl --output data --parts train=0.9,test=0.1
     """
     from haloforge.data.split import into_parts, parse_parts, split
 
@@ -50,15 +61,28 @@ def split_command(
 
 @click.command("show")
 @click.argument("file", type=PLACE)
-@click.option("--rows", default=3, show_default=True, type=click.IntRange(1, 1000))
-@click.option("--seed", type=int, help="Which rows.  [default: 0]")
-@click.option("--model", help="Whose tokens to count.  [default: those of smollm2-135m]")
+@click.option(
+    "--rows",
+    default=3,
+    show_default=True,
+    type=click.IntRange(1, 1000),
+    help="The number of rows to print.",
+)
+@click.option("--seed", type=int, help="The random seed that chooses the rows.  [default: 0]")
+@click.option(
+    "--model", help="The model whose tokenizer counts the tokens.  [default: smollm2-135m]"
+)
 @json_option
 @settings_options
 def show_command(file: str, rows: int, as_json: bool, **options: Any) -> None:
-    """A few rows of FILE to read, and distributions over all rows or a sample.
+    """Prints a few rows of a dataset, and its statistics.
 
-    No code of a row is run.
+    FILE is a file (JSONL, JSON, CSV, TSV, XLSX, Parquet or Arrow) or a folder of them. The
+    statistics cover all rows, or a random sample of a large dataset. No code from the rows is run.
+
+    \b
+    Example:
+        halo-forge data show data/train.jsonl --rows 5
     """
     settings = settings_of(**options)
     from haloforge.cli.render.data_trees import shown_tree
@@ -85,17 +109,27 @@ def show_command(file: str, rows: int, as_json: bool, **options: Any) -> None:
 
 @click.command("prompts")
 @click.argument("file", type=PLACE)
-@click.option("--output", required=True, type=FILE, help="JSONL to write.")
-@click.option("--limit", type=click.IntRange(min=1), help="Of the prompts.  [default: all]")
+@click.option("--output", required=True, type=FILE, help="The JSONL file to write.")
+@click.option(
+    "--limit",
+    type=click.IntRange(min=1),
+    help="Write at most N problems.  [default: all]",
+    metavar="N",
+)
 @json_option
 @shared_options
 def prompts_command(
     file: str, output: Path, limit: int | None, as_json: bool, fresh: bool, **options: Any
 ) -> None:
-    """The problems in the rows of FILE, each prompt once, for RAFT and benchmarks.
+    """Extracts the distinct prompts of a dataset as problems.
 
-    Tests, language, difficulty, group and the like are kept where rows have them. Only files that
-    this command wrote from the same FILE are replaced.
+    FILE is a file (JSONL, JSON, CSV, TSV, XLSX, Parquet or Arrow) or a folder of them. Use the
+    output for RAFT and benchmarks. Fields such as tests, language, difficulty and group are kept.
+    The command overwrites only files that it wrote from the same FILE.
+
+    \b
+    Example:
+        halo-forge data prompts data/train.jsonl --output data/problems.jsonl
     """
     settings = settings_of(**options)
     from haloforge.cli.render.data_trees import prompts_tree

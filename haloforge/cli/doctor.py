@@ -5,31 +5,46 @@ from typing import Any
 
 import click
 
-from haloforge.cli.options import setting, settings_of, settings_options
+from haloforge.cli.options import TOOLCHAINS, setting, settings_of, settings_options
 from haloforge.console.output import json_option, show
 
 
 @click.command("doctor")
 @setting(
-    "verify.verifier", "Toolchain that runs need.  [default: auto, which needs gcc and python]"
+    "verify.verifier",
+    f"The toolchain that must be installed: {TOOLCHAINS}. auto requires gcc and python.  "
+    "[default: auto]",
 )
-@click.option("--run", is_flag=True, help="Train, sample and swap for real, for some minutes.")
+@click.option(
+    "--run",
+    is_flag=True,
+    help="Test with a real model: train it, sample from it and load new weights into the engine. "
+    "Takes a few minutes.",
+)
 @click.option(
     "--part",
     "parts",
     multiple=True,
     type=click.Choice(["train", "cycle"]),
-    help="Of --run only this; 'train' starts neither Ray nor vLLM.  [default: all]",
+    help="Run only this part of --run: train tests training without Ray or vLLM, and cycle runs "
+    "two RAFT cycles without a verifier. May be repeated.  [default: both]",
 )
 @json_option
 @settings_options
 def doctor_command(run: bool, parts: tuple[str, ...], as_json: bool, **options: Any) -> None:
-    """Checks whether this machine has what runs need, and says how to get the rest.
+    """Checks that this machine is ready, and says how to fix what is not.
 
-    Versions, machine, GPUs, sandbox, toolchains, Ray (with --address or RAY_ADDRESS whether it can
-    be reached and accepts the token), models. Exit code 3 where something is missing; without
-    --run nothing is started or changed. --json: {"ok", "checks": [{"name", "status", "found",
-    "advice"}]}, where a status is ok, warning or fault.
+    It checks package versions, hardware, GPUs, the sandbox, toolchains, Ray and models. With
+    --address or RAY_ADDRESS it also checks that the cluster is reachable and accepts the token.
+    Without --run or --part, nothing is started or changed. The exit code is 3 if something required
+    is missing.
+
+    With --json it prints {"ok", "checks": [{"name", "status", "found", "advice"}]}. A status is ok,
+    warning or fault.
+
+    \b
+    Example:
+        halo-forge doctor --verifier rust
     """
     settings = settings_of(**options)
     if not as_json:
@@ -51,4 +66,4 @@ def doctor_command(run: bool, parts: tuple[str, ...], as_json: bool, **options: 
     )
     faults = [each.name for each in findings if each.status is Status.FAULT]
     if faults:
-        raise ResourceError(f"what runs need is missing or wrong: {', '.join(faults)}")
+        raise ResourceError(f"these checks failed: {', '.join(faults)}")

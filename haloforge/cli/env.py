@@ -10,7 +10,7 @@ from haloforge.console.output import json_option, show, to_stderr
 
 @click.group("env")
 def env_group() -> None:
-    """Prepare the libraries that judged programs may use."""
+    """Prepares the libraries that generated programs may use."""
 
 
 @env_group.command("prepare")
@@ -33,11 +33,12 @@ def prepare(
     assignments: tuple[str, ...],
     as_json: bool,
 ) -> None:
-    """Installs and builds libraries once, as a read-only environment called NAME.
+    """Installs libraries once, as a read-only environment.
 
-    Each manifest is a requirements.txt, a pyproject.toml, a Cargo.toml, a package.json, a jar file,
-    a folder of jar files, or a folder that C and C++ compilers search for headers. Programs get the
-    libraries with `--set verify.environment=NAME`, or by their problem's field `environment`.
+    Each of MANIFESTS is a requirements.txt, a pyproject.toml, a Cargo.toml, a package.json, a jar
+    file, a folder of jar files, or a folder that C and C++ compilers search for headers. Programs
+    get the libraries with `--set verify.environment=NAME`, or from the `environment` field of their
+    problem.
 
     \b
     Example:
@@ -54,7 +55,14 @@ def prepare(
 @env_group.command("list")
 @json_option
 def list_environments(as_json: bool) -> None:
-    """Lists this machine's environments, with their digests and manifests."""
+    """Lists the environments on this machine.
+
+    Each line has an environment's name, digest and manifests.
+
+    \b
+    Example:
+        halo-forge env list
+    """
     from haloforge.verify.environment import record_of
     from haloforge.verify.snapshots import environments
 
@@ -63,4 +71,4 @@ def list_environments(as_json: bool) -> None:
         record = record_of(str(folder))
         rows.append({"name": name, "digest": folder.name, "folder": folder, **record.model_dump()})
         lines.append(f"{name} {folder.name} {', '.join(record.manifests)}")
-    show(as_json, lambda: {"environments": rows}, lambda: "\n".join(lines) or "none is prepared")
+    show(as_json, lambda: {"environments": rows}, lambda: "\n".join(lines) or "No environments.")

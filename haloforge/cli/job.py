@@ -124,7 +124,7 @@ def _check_served(settings: "Settings") -> None:
         path = Path(model.partition("=")[2] or model)
         if not path.is_absolute() and path.exists():
             raise InputError(
-                f"{model}: is served from where it is; give an absolute path that all nodes share"
+                f"{model}: served models are not uploaded; give an absolute path on shared storage"
             )
 
 

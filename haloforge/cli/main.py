@@ -8,6 +8,7 @@ import sys
 import traceback
 import warnings
 from contextlib import suppress
+from difflib import get_close_matches
 from importlib import import_module
 from importlib.metadata import PackageNotFoundError, version
 from io import StringIO
@@ -23,29 +24,29 @@ from haloforge.console.secrets import redacted
 from haloforge.errors import HaloforgeError, InfraError, InputError, ResourceError, first_line
 
 EPILOG = (
-    "Try it: halo-forge demo runs the whole path in ten minutes, with a small model. "
-    "Every setting is reached with --config FILE (YAML) or --set section.key=value."
+    "Run `halo-forge COMMAND --help` for a command's options and an example. Give any setting in a "
+    "YAML file with --config FILE, or with --set SECTION.KEY=VALUE."
 )
 _COMMANDS = {
-    "benchmark": ("benchmark:benchmark_group", "Measure how often programs compile and pass."),
+    "benchmark": ("benchmark:benchmark_group", "Evaluate models: compile@k and pass@k."),
     "config": ("config:config_command", "List, search and resolve settings."),
-    "data": ("data:data_group", "Prepare, check, split and generate data sets."),
-    "demo": ("pipeline:demo_command", "The whole path in ten minutes, with a small model."),
-    "doctor": ("doctor:doctor_command", "What this machine lacks, and how to get it."),
-    "env": ("env:env_group", "Prepare the libraries that judged programs may use."),
-    "model": ("model:model_group", "Merge an adapter into its base."),
-    "pipeline": ("pipeline:pipeline_command", "Benchmark, SFT, RAFT and benchmark as one job."),
-    "plan": ("plan:plan_command", "Does a run fit: memory, disk, hours."),
-    "raft": ("raft:raft_group", "Train on the model's own answers that pass."),
-    "report": ("report:report_command", "Write a run's report.html again."),
+    "data": ("data:data_group", "Prepare, validate, split and generate datasets."),
+    "demo": ("pipeline:demo_command", "Train a small model end to end in ten minutes."),
+    "doctor": ("doctor:doctor_command", "Check this machine and say what to install."),
+    "env": ("env:env_group", "Prepare the libraries that programs may use."),
+    "model": ("model:model_group", "Merge, export and upload trained models."),
+    "pipeline": ("pipeline:pipeline_command", "Run SFT, RAFT and benchmarks as one job."),
+    "plan": ("plan:plan_command", "Estimate a run's memory, disk space and time."),
+    "raft": ("raft:raft_group", "Train with RAFT, GRPO or another objective."),
+    "report": ("report:report_command", "Rebuild a run's report.html."),
     "samples": ("view:samples_command", "Print a run's samples."),
-    "serve": ("serve:serve_command", "Serve models by an OpenAI-compatible API."),
+    "serve": ("serve:serve_command", "Serve models with an OpenAI-compatible API."),
     "setup": ("setup:setup_command", "Install the tested packages after `pip install`."),
-    "sft": ("sft:sft_group", "Supervised fine-tuning on given answers."),
-    "study": ("study:study_command", "The pipeline with several seeds, pooled."),
-    "submit": ("submit:submit_command", "Run a stage as a job of a Ray cluster."),
-    "verify": ("verify:verify_command", "Judge stored answers, or problems' references."),
-    "view": ("view:view_command", "Browse a run's samples."),
+    "sft": ("sft:sft_group", "Run supervised fine-tuning (SFT)."),
+    "study": ("study:study_command", "Run the pipeline with several seeds and pool them."),
+    "submit": ("submit:submit_command", "Run a stage as a job on a Ray cluster."),
+    "verify": ("verify:verify_command", "Score stored completions or reference solutions."),
+    "view": ("view:view_command", "Show a run's samples in a web browser."),
 }
 """Module and attribute of each command, and its help: a command is imported when it is called."""
 
@@ -60,6 +61,24 @@ class _Group(click.Group):
         module, name = _COMMANDS[cmd_name][0].split(":")
         command: click.Command = getattr(import_module(f"haloforge.cli.{module}"), name)
         return command
+
+    def resolve_command(
+        self, ctx: click.Context, args: list[str]
+    ) -> tuple[str | None, click.Command | None, list[str]]:
+        name = args[0]
+        is_unknown = name not in _COMMANDS and not ctx.resilient_parsing
+        if is_unknown and (meant := self._suggest(ctx, name)):
+            ctx.fail(f"No such command {name!r}. Did you mean {' or '.join(map(repr, meant))}?")
+        return super().resolve_command(ctx, args)
+
+    def _suggest(self, ctx: click.Context, name: str) -> list[str]:
+        """The subcommands called `name`, such as `sft train`, or else a similar command."""
+        subcommands = [
+            f"{group} {name}"
+            for group in _COMMANDS
+            if name in getattr(self.get_command(ctx, group), "commands", ())
+        ]
+        return subcommands or get_close_matches(name, _COMMANDS, 1)
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         with formatter.section("Commands"):
@@ -88,7 +107,14 @@ def _versions(ctx: click.Context, parameter: click.Parameter, given: bool) -> No
     help="Show the versions that matter in a bug report, and exit.",
 )
 def cli() -> None:
-    """Makes a code model better with the compiler and the tests as its teacher."""
+    """Fine-tunes code models with compilers and tests as the reward.
+
+    To try it, run the demo. It trains a small model in about ten minutes and needs no GPU.
+
+    \b
+    Example:
+        halo-forge demo
+    """
 
 
 def main() -> None:
@@ -132,7 +158,7 @@ def _expected(error: Exception) -> HaloforgeError | None:
     if isinstance(error, HaloforgeError):
         return error
     if isinstance(error, ModuleNotFoundError) and not str(error.name).startswith("haloforge"):
-        return ResourceError(f"{error.name} is not installed; `halo-forge setup` installs all")
+        return ResourceError(f"{error.name} is not installed; run `halo-forge setup`")
     if isinstance(error, OSError):
         reason = error.strerror or first_line(error)
         message = f"{error.filename}: {reason}" if error.filename else reason

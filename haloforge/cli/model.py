@@ -12,12 +12,19 @@ from haloforge.console.output import json_option, show, to_stderr
 
 @click.group("model")
 def model_group() -> None:
-    """Trained models as files."""
+    """Merges, exports and uploads trained models."""
 
 
 @model_group.command("merge")
-@click.option("--model", required=True, help="Adapter folder.")
-@click.option("--output", required=True, type=FOLDER, help="A new or an empty folder.")
+@click.option(
+    "--model", required=True, help="The adapter to merge: its folder, or the folder of its run."
+)
+@click.option(
+    "--output",
+    required=True,
+    type=FOLDER,
+    help="The folder for the merged model. It must be new or empty.",
+)
 @click.option(
     "--dtype",
     type=click.Choice(["auto", "bf16", "fp32"]),
@@ -42,7 +49,14 @@ def merge(
     fresh: bool,
     check: bool = True,
 ) -> None:
-    """Writes an adapter and its base as one plain model folder."""
+    """Merges a LoRA adapter into its base model.
+
+    The result is an ordinary model folder that loads without PEFT.
+
+    \b
+    Example:
+        halo-forge model merge --model models/raft --output models/merged
+    """
     from haloforge.model.names import check_model
     from haloforge.model.policy import resolve_policy
     from haloforge.store.outputs import Outputs, never
@@ -75,7 +89,11 @@ def merge(
 
 
 @model_group.command("export")
-@click.option("--model", required=True, help="An adapter, a run, a model folder or a hub id.")
+@click.option(
+    "--model",
+    required=True,
+    help="The model to export: an adapter, a run or a model folder, or a Hugging Face id.",
+)
 @click.option(
     "--format",
     "form",
@@ -89,16 +107,18 @@ def merge(
     "--quantization",
     default="F16",
     show_default=True,
-    help="F16, Q8_0, or any type of llama-quantize, such as Q4_K_M, if that is installed.",
+    help="The type of the weights: F16, Q8_0 or, if llama-quantize is installed, any of its "
+    "types, such as Q4_K_M.",
 )
 @json_option
 @fresh_option
 def export(
     model: str, form: str, output: Path, quantization: str, as_json: bool, fresh: bool
 ) -> None:
-    """Writes a model as a GGUF file, with its chat template, stop tokens and system prompt.
+    """Exports a model as a GGUF file for llama.cpp or Ollama.
 
-    Its model card and its licence are written beside the file.
+    The export includes the chat template, stop tokens and system prompt. The model card and the
+    licence are written beside the file.
 
     \b
     Example:
@@ -120,15 +140,20 @@ def export(
 
 
 @model_group.command("push")
-@click.option("--model", required=True, help="An adapter, a run, a model folder or a GGUF file.")
+@click.option(
+    "--model",
+    required=True,
+    help="What to upload: an adapter, a run or a model folder, or a GGUF file.",
+)
 @click.option("--repo", required=True, help="The repository on the hub, as OWNER/NAME.")
-@click.option("--public", is_flag=True, help="Let everyone read it. It is private otherwise.")
-@click.option("--dry-run", is_flag=True, help="List the files, and send nothing.")
+@click.option("--public", is_flag=True, help="Make the repository public. It is private otherwise.")
+@click.option("--dry-run", is_flag=True, help="List the files, and upload nothing.")
 @json_option
 def push_command(model: str, repo: str, public: bool, dry_run: bool, as_json: bool) -> None:
-    """Uploads a model to the Hugging Face hub, without samples, local paths or secrets.
+    """Uploads a model to the Hugging Face Hub.
 
-    The token comes from HF_TOKEN or from `hf auth login`.
+    Samples, local paths and secrets are left out. The token comes from HF_TOKEN or from `hf auth
+    login`.
 
     \b
     Example:

@@ -12,6 +12,13 @@ if TYPE_CHECKING:
 
 _Command = TypeVar("_Command", bound=Callable[..., Any])
 
+# Written out, because --help must not wait for the modules that define these names.
+FORMATS = "JSONL, JSON, CSV, TSV, XLSX, Parquet or Arrow"
+DEFAULT_MODEL = "Qwen/Qwen2.5-Coder-7B-Instruct if Ray sees a GPU, smollm2-135m otherwise"
+TOOLCHAINS = (
+    "gcc, clang, mingw, python, rust, go, java, node, typescript, csharp, lua, bash or sqlite"
+)
+
 
 class Place(click.ParamType[str]):
     """A path or URI as text. Expands `~/`, which a shell leaves alone in `--option=~/file`."""
@@ -46,25 +53,44 @@ def setting(key: str, help: str, type: Any = None, **more: Any) -> Callable[[_Co
     return click.option(flag, key.replace(".", "__"), help=help, type=type, **more)
 
 
-model_option = setting("model", "Base: smollm2-135m, a folder, or a Hugging Face id.")
+model_option = setting(
+    "model",
+    "The model to start from: a Hugging Face id, a model or adapter folder, or "
+    f"smollm2-135m.  [default: {DEFAULT_MODEL}]",
+)
+verifier_option = setting(
+    "verify.verifier",
+    f"The toolchain that compiles and tests the programs: {TOOLCHAINS}. auto chooses by each "
+    "problem's language. A custom verifier is FILE.py:Class or 'cmd:./check.sh {file}'.  "
+    "[default: auto]",
+)
 no_lora_option = click.option(
-    "--no-lora", "train__use_lora", flag_value=False, default=None, help="Train all weights."
+    "--no-lora",
+    "train__use_lora",
+    flag_value=False,
+    default=None,
+    help="Train all weights instead of a LoRA adapter.",
 )
 config_option = click.option(
-    "--config", type=LOCAL, help="A YAML file of settings, or recipe/NAME for one that is included."
+    "--config",
+    type=LOCAL,
+    help="A YAML file of settings, or recipe/NAME for an included recipe. Flags override it.",
 )
 fresh_option = click.option(
-    "--fresh", is_flag=True, help="Rename what is at the output (NAME.old-1) and start again."
+    "--fresh", is_flag=True, help="Rename an existing output to NAME.old-1 and start over."
 )
 address_option = click.option(
-    "--address", help="A Ray cluster.  [default: RAY_ADDRESS, or a private local Ray]"
+    "--address",
+    help="The address of a Ray cluster, such as HEAD:6379.  [default: RAY_ADDRESS, or a private "
+    "Ray on this machine]",
 )
 set_option = click.option(
     "--set",
     "assignments",
     multiple=True,
     metavar="SECTION.KEY=VALUE",
-    help="Any setting; may be repeated.",
+    help="Set any setting that `halo-forge config` lists. Overrides --config and flags. May be "
+    "repeated.",
 )
 
 

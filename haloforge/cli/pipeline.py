@@ -16,16 +16,27 @@ _FIRST_TOKENS = 64
 
 @click.command("pipeline")
 @model_option
-@setting("output", "Folder of the run.  [default: runs/pipeline]")
+@setting("output", "The folder of the run: a local path, s3:// or gs://.  [default: runs/pipeline]")
 @click.option(
-    "--full", is_flag=True, help="RAFT and benchmark on all problems: no limit, every difficulty."
+    "--full",
+    is_flag=True,
+    help="Use all problems for RAFT and the benchmark: ignore their limit and difficulty settings.",
 )
 @json_option
 @shared_options
 def pipeline_command(
     fresh: bool, full: bool, as_json: bool, assignments: tuple[str, ...], **options: Any
 ) -> None:
-    """Measures the base, runs SFT and RAFT, measures both, as one job with one engine start."""
+    """Runs SFT and RAFT as one job, with benchmarks before and after.
+
+    It evaluates the base model and the models from SFT and RAFT, and starts the engines only once.
+    Choose the data and all other settings with --config or --set. Without them it uses the bundled
+    starter problems. If it is stopped, repeat the command to resume.
+
+    \b
+    Example:
+        halo-forge pipeline --config my.yaml --output runs/mine
+    """
     if full:
         for section in ("raft", "benchmark"):
             assignments += (f"{section}.limit=null", f"{section}.difficulty=[]")
@@ -33,15 +44,24 @@ def pipeline_command(
 
 
 @click.command("demo")
-@setting("output", "Folder of the run.  [default: runs/first]")
-@setting("model", "A local copy of the model, or another model.  [default: smollm2-135m]")
+@setting("output", "The folder of the run.  [default: runs/first]")
+@setting(
+    "model",
+    "The model to train: a local copy of the default, or another model's folder or Hugging "
+    "Face id.  [default: smollm2-135m]",
+)
 @json_option
 @run_options
 def demo_command(fresh: bool, as_json: bool, **options: Any) -> None:
-    """The whole path in ten minutes on two cores, with a small model and bundled problems.
+    """Trains a small model end to end, in about ten minutes on two CPU cores.
 
-    A 135M model learns to write short Python programs: it is measured, trained on a few answers
-    (SFT), then on its own right ones (RAFT), and measured after each.
+    A 135M model learns to write short Python programs for the bundled `formulas` problems. It is
+    trained on a few reference solutions (SFT), then on its own correct completions (RAFT). It is
+    evaluated before training and after each stage.
+
+    \b
+    Example:
+        halo-forge demo --output runs/first
     """
     from haloforge.config import RECIPES
 
@@ -90,13 +110,14 @@ def _introduce_demo(settings: "Settings") -> None:
 
     problems = problems_to_measure(settings).problems
     to_stderr(
-        f"{settings.model} learns to write short programs. It is measured on {len(problems)} "
-        "problems, trained on a few answers (SFT) and on its own right ones (RAFT), and measured "
-        "after each: about ten minutes on two cores."
+        f"{settings.model} learns to write short programs. It is trained on a few reference "
+        "solutions (SFT), then on its own correct completions (RAFT). It is evaluated on "
+        f"{len(problems)} problems before training and after each stage. This takes about ten "
+        "minutes on two cores."
     )
     if (run_folder(settings.output) / "benchmark" / "base").exists():
         return
     base = resolve_base(str(settings.model))
-    to_stderr(f"\nAsked now: {problems[0].turns()[0]['content']}")
+    to_stderr(f"\nPrompt: {problems[0].turns()[0]['content']}")
     answer = answer_once(base, problems[0], settings.system, _FIRST_TOKENS)
     to_stderr(f"\n{settings.model} writes:\n{answer}\n")

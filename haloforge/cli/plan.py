@@ -5,25 +5,34 @@ from typing import Any
 
 import click
 
-from haloforge.cli.options import LOCAL, given_options, model_option, settings_of
+from haloforge.cli.options import LOCAL, given_options, setting, settings_of
 from haloforge.console.output import json_option, show
 
 
 @click.command("plan")
-@model_option
+@setting(
+    "model",
+    "The model to plan for: a Hugging Face id, a model or adapter folder, or smollm2-135m.  "
+    "[default: Qwen/Qwen2.5-Coder-7B-Instruct if the plan has GPUs, smollm2-135m otherwise]",
+)
 @click.option(
     "--rates-from",
     "measured",
     type=LOCAL,
-    help="A finished RAFT run, whose speed the hours are estimated by.",
+    help="The folder of a finished RAFT run. Its measured speed is used to estimate the time.",
 )
 @json_option
 @given_options
 def plan_command(measured: Path | None, as_json: bool, **options: Any) -> None:
-    """Shows, without a cluster, where all goes, what memory it takes, and whether that fits.
+    """Estimates a run's memory, disk space and time, without a cluster.
 
-    The machines are the settings plan.nodes, plan.gpus_per_node, plan.gpu_memory_gb, ... Exit code
-    3 where it does not fit.
+    It shows where engines, trainers and verifiers would run, and whether they fit. Describe the
+    machines with settings such as plan.nodes, plan.gpus_per_node and plan.gpu_memory_gb. The exit
+    code is 3 if the run does not fit.
+
+    \b
+    Example:
+        halo-forge plan --config my.yaml --set plan.gpus_per_node=8
     """
     settings = settings_of(**options)
     if not as_json:

@@ -5,7 +5,15 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from haloforge.cli.options import confirm_start, plan_text, setting, settings_of, train_options
+from haloforge.cli.options import (
+    FORMATS,
+    confirm_start,
+    plan_text,
+    setting,
+    settings_of,
+    train_options,
+    verifier_option,
+)
 from haloforge.cli.starting import say_starting
 from haloforge.console.output import json_option, show, standard_output
 
@@ -16,55 +24,110 @@ if TYPE_CHECKING:
 
 @click.group("raft")
 def raft_group() -> None:
-    """Training on the model's own answers that the compiler and the tests accept."""
+    """Trains a model on its own completions, with compilers and tests as the reward."""
 
 
 @raft_group.command("train")
-@setting("raft.checkpoint", "Adapter to start from.  [default: none]")
-@setting("raft.prompts", "JSONL of problems, or 'starter'.")
-@setting("verify.verifier", "Toolchain that judges.  [default: auto]")
-@setting("raft.objective", "What it trains for.  [default: raft]")
+@setting(
+    "raft.checkpoint",
+    "The adapter or model to continue from, such as models/sft/final_model.  [default: --model]",
+)
+@setting(
+    "raft.prompts",
+    f"The problems to train on: a file ({FORMATS}), or the bundled set starter or formulas.  "
+    "[default: starter]",
+)
+@setting("raft.limit", "Use only a fixed subset of N problems.  [default: all]", int, metavar="N")
+@verifier_option
+@setting(
+    "raft.objective",
+    "The training objective: raft, raft++, grpo, dr-grpo, rloo, reinforce-rej, maxrl, "
+    "distill (needs --teacher), or FILE.py:Class for a custom one.  [default: raft]",
+)
 @setting(
     "raft.teacher",
-    "A stronger model to learn from: a Hugging Face id, a folder, or a server's address.",
+    "A stronger model to learn from: a Hugging Face id, a folder, or the URL of an "
+    "OpenAI-compatible server.",
 )
-@setting("raft.cycles", "[default: 5]", int)
+@setting("raft.cycles", "The number of cycles of sampling and training.  [default: 5]", int)
 @setting(
     "raft.problems_per_cycle",
-    "Problems in each cycle, which then makes one optimizer step.  [default: all, many steps]",
+    "Sample N problems in each cycle and make one optimizer step on them.  [default: all "
+    "problems, with many steps per cycle]",
+    int,
+    metavar="N",
+)
+@setting(
+    "raft.samples_per_prompt",
+    "Completions to sample for each problem in a cycle.  [default: 8]",
     int,
 )
-@setting("raft.samples_per_prompt", "[default: 8]", int)
 @setting(
     "raft.reward_threshold",
-    "Least reward.  [default: passes the tests, or compiles where there are none]",
+    "The minimum reward of a completion that raft and raft++ train on.  [default: 1.0 "
+    "(passes all tests), or 0.5 (compiles) for a problem without tests]",
     float,
 )
 @setting(
     "raft.keep_top_percent",
-    "Of a problem's samples that pass, the part to keep: 50% or 0.5.  [default: 50%]",
+    "The fraction to keep of each problem's completions that reach --reward-threshold, as "
+    "50% or 0.5.  [default: 50%]",
 )
-@setting("raft.temperature", "Of sampling.  [default: 0.7]", float)
-@setting("raft.epochs", "Passes over a cycle's answers.", float)
-@setting("raft.learning_rate", "Of the first cycle.  [default: 5e-5]", float)
+@setting("raft.temperature", "Sampling temperature.  [default: 0.7]", float)
+@setting("rollout.max_tokens", "Maximum tokens in a completion.  [default: 1024]", int)
+@setting(
+    "raft.epochs",
+    "Training passes over each cycle's completions.  [default: 3 for raft, 1 for other "
+    "objectives and with --problems-per-cycle]",
+    float,
+)
+@setting(
+    "raft.learning_rate",
+    "The learning rate. It is multiplied by raft.learning_rate_decay after each cycle, or "
+    "follows train.schedule with --problems-per-cycle.  [default: 5e-5]",
+    float,
+)
 @setting(
     "raft.curriculum",
-    "'historical': problems that are solved always or never rest.  [default: none]",
+    "none samples every problem. historical skips problems for a while if their latest pass "
+    "rate is below 10% or above 90%.  [default: none]",
 )
-@setting("raft.eval_prompts", "Problems to score each cycle on, never trained on.  [default: none]")
-@setting("raft.patience", "Stop after so many cycles without a sure gain.  [default: off]", int)
-@setting("raft.output", "Folder of the run.  [default: models/raft]")
-@click.option("--dry-run", is_flag=True, help="Print the plan and the first prompt, and end.")
+@setting(
+    "raft.eval_prompts",
+    "Validation problems to score each cycle on, given like --prompts. They are never "
+    "trained on.  [default: none]",
+)
+@setting(
+    "raft.patience",
+    "Stop after N cycles without a statistically significant gain on --eval-prompts.  "
+    "[default: off]",
+    int,
+    metavar="N",
+)
+@setting(
+    "raft.output", "The folder of the run: a local path, s3:// or gs://.  [default: models/raft]"
+)
+@click.option("--dry-run", is_flag=True, help="Print the plan and the first prompt, and exit.")
 @json_option
 @train_options
 def train(fresh: bool, dry_run: bool, as_json: bool, **options: Any) -> None:
-    """Samples, judges, selects, trains, and again; OUTPUT/cycle_N_final is the last adapter."""
+    """Trains with RAFT, GRPO or another objective.
+
+    Each cycle samples completions, scores them by compiling and testing them, and trains on the
+    result. The adapter after cycle N is OUTPUT/cycle_N_final. If training is stopped, repeat the
+    command to resume.
+
+    \b
+    Example:
+        halo-forge raft train --checkpoint models/sft --prompts problems.jsonl
+        halo-forge raft train --prompts problems.jsonl --objective grpo --limit 100
+    """
     settings = settings_of(**options)
     from haloforge.stages.preflight import check_raft
 
     problems, chosen = check_raft(settings), settings.raft
     plan = {
-        "model": chosen.checkpoint or settings.model or "the default",
+        "model": chosen.checkpoint or settings.model or _describe_default_model(chosen.output),
         "prompts": chosen.prompts,
         "problems": problems,
         "cycles": chosen.cycles,
@@ -81,7 +144,7 @@ def train(fresh: bool, dry_run: bool, as_json: bool, **options: Any) -> None:
         first = _as_asked(there[0], settings)
 
         def text() -> str:
-            print_row(standard_output(), "the first problem, as the model is asked", first)
+            print_row(standard_output(), "the first problem, as the model sees it", first)
             warnings = [untested_warning(untested, problems), visible_warning(there)]
             return "\n".join(filter(None, [plan_text(plan), *warnings]))
 
@@ -106,6 +169,14 @@ def train(fresh: bool, dry_run: bool, as_json: bool, **options: Any) -> None:
         lambda: raft_tree(policy),
         lambda: f"{raft_table(output / STATISTICS)}\n{shown(policy.name)}",
     )
+
+
+def _describe_default_model(output: str) -> str:
+    """The rule by which the run in `output` gets its model: only Ray knows if there is a GPU."""
+    from haloforge.runtime.default_model import default_model
+
+    on_gpu, on_cpu = (default_model(gpus, Path(output))[0] for gpus in (True, False))
+    return f"{on_gpu} if Ray sees a GPU, {on_cpu} otherwise"
 
 
 def _as_asked(problem: "Problem", settings: "Settings") -> dict[str, Any]:

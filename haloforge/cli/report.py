@@ -14,20 +14,22 @@ from haloforge.errors import InputError
 @json_option
 @fresh_option
 def report_command(run: Path, as_json: bool, fresh: bool) -> None:
-    """Writes RUN/report.html again, from what the folder RUN holds, and prints its path.
+    """Rebuilds RUN/report.html from the files of a run, and prints its path.
 
-    RUN is the folder of a pipeline, of RAFT, of SFT or of a benchmark, finished or not.
+    RUN is the output folder of a pipeline, RAFT, SFT or a benchmark. The run need not be finished.
+
+    \b
+    Example:
+        halo-forge report runs/first
     """
     if not run.is_dir():
-        raise InputError(f"{run}: no folder")
+        raise InputError(f"{run}: not a folder")
     if any(run.glob("*.json")):  # or it is no run, which the next line says
         to_stderr(f"Reading {run} ...")
     from haloforge.report.page import is_run, write_page
 
     if not is_run(run):
-        raise InputError(
-            f"{run}: no run folder, neither of a pipeline, of RAFT, of SFT nor of a benchmark"
-        )
+        raise InputError(f"{run}: not the output folder of a pipeline, RAFT, SFT or a benchmark")
     written = write_page(run, fresh)
     tree = {"report": written.path, "warnings": [warning.text for warning in written.warnings]}
     show(as_json, lambda: tree, lambda: str(written.path))

@@ -15,23 +15,31 @@ from haloforge.cli.starting import say_starting
     "serve__models",
     multiple=True,
     metavar="[NAME=]MODEL",
-    help="An adapter, a base, or a RAFT run's folder, whose adapters are served as they come; may "
-    "be repeated.",
+    help="The model to serve: an adapter, a base model, or the folder of a RAFT run, whose new "
+    "adapters are served as they appear. NAME is its name in the API. May be repeated.",
 )
-@setting("serve.host", "Where to listen.  [default: 127.0.0.1]")
-@setting("serve.port", "[default: 8000]", int)
+@setting("serve.host", "The address to listen on.  [default: 127.0.0.1]")
+@setting("serve.port", "The port to listen on.  [default: 8000]", int)
 @setting(
     "serve.require_key",
-    "Do not start without an API key in HALOFORGE_API_KEY.",
+    "Refuse to start unless HALOFORGE_API_KEY is set.",
     is_flag=True,
     default=None,
 )
-@click.option("--detach", is_flag=True, help="With --address: serves on when the command ends.")
+@click.option(
+    "--detach",
+    is_flag=True,
+    help="Keep serving on the cluster after this command exits. Needs --address.",
+)
 @settings_options
 def serve_command(detach: bool, serve__models: tuple[str, ...], **options: Any) -> None:
-    """Serves models by an OpenAI-compatible API, by Ray Serve, until Ctrl-C.
+    """Serves models with an OpenAI-compatible API, until you press Ctrl-C.
 
-    Where HALOFORGE_API_KEY is set, requests need that key.
+    It runs on Ray Serve. If HALOFORGE_API_KEY is set, every request needs that key.
+
+    \b
+    Example:
+        halo-forge serve --model models/raft --port 8000
     """
     # LoRA adapters are applied at run time, several at once: none is merged into its base.
     options |= {"serve__models": list(serve__models) or None, "rollout__policy_swap": "lora"}

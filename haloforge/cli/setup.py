@@ -17,13 +17,18 @@ _DRIVER = Path("/proc/driver/nvidia/version")
 @click.option(
     "--stack",
     type=click.Choice(["cpu", "gpu"]),
-    help="[default: gpu where NVIDIA's driver is loaded, else cpu]",
+    help="Install the packages for CPUs or for NVIDIA GPUs.  [default: gpu if NVIDIA's driver is "
+    "loaded, cpu otherwise]",
 )
-@click.option("--dry-run", is_flag=True, help="Print the command that would install it, and end.")
+@click.option("--dry-run", is_flag=True, help="Print the install command without running it.")
 def setup_command(stack: str | None, dry_run: bool) -> None:
-    """Installs the tested versions of all that this package needs: torch, Ray, vLLM, ...
+    """Installs the tested versions of torch, Ray, vLLM and the other dependencies.
 
-    Needed once after `pip install`, in the same environment; `make venv` has done it already.
+    Run it once after `pip install`, in the same environment. You do not need it after `make venv`.
+
+    \b
+    Example:
+        halo-forge setup --stack gpu
     """
     chosen = stack or ("gpu" if _DRIVER.exists() else "cpu")
     command = install(chosen)
@@ -31,7 +36,7 @@ def setup_command(stack: str | None, dry_run: bool) -> None:
         click.echo(shlex.join(command))
         return
     count = (PINS / f"{chosen}.txt").read_text().count("==")
-    click.echo(f"Installing {count} packages for {chosen}, some minutes ...", err=True)
+    click.echo(f"Installing {count} packages for {chosen}, which takes a few minutes ...", err=True)
     installed = subprocess.run(command, env={"UV_SYSTEM_CERTS": "1", **os.environ})
     sys.exit(3 if installed.returncode else 0)
 

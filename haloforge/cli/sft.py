@@ -4,40 +4,89 @@ from typing import Any
 
 import click
 
-from haloforge.cli.options import confirm_start, setting, settings_of, share_or_file, train_options
+from haloforge.cli.options import (
+    FORMATS,
+    confirm_start,
+    setting,
+    settings_of,
+    share_or_file,
+    train_options,
+)
 from haloforge.cli.starting import say_starting
 from haloforge.console.output import json_option, show
 
 
 @click.group("sft")
 def sft_group() -> None:
-    """Supervised fine-tuning on given answers."""
+    """Runs supervised fine-tuning (SFT) on conversations."""
 
 
 @sft_group.command("train")
-@setting("sft.data", "JSONL of conversations, or 'starter'.")
-@setting("sft.output", "Folder of the run.  [default: models/sft]")
-@setting("sft.epochs", "Passes over the data.  [default: 3]", float)
-@setting("sft.learning_rate", "[default: 2e-4]", float)
-@setting("train.batch_size", "Examples a step.  [default: 8, or more on several GPUs]", int)
+@setting(
+    "sft.data",
+    f"The conversations to train on: a file ({FORMATS}), or the bundled set starter or "
+    "formulas.  [default: starter]",
+)
+@setting(
+    "sft.output", "The folder of the run: a local path, s3:// or gs://.  [default: models/sft]"
+)
+@setting("sft.epochs", "Training passes over the data.  [default: 3]", float)
+@setting("sft.learning_rate", "The peak learning rate.  [default: 2e-4]", float)
+@setting(
+    "train.batch_size",
+    "Examples per optimizer step, over all GPUs.  [default: 8, or up to 8 per GPU for large "
+    "datasets]",
+    int,
+)
 @setting(
     "sft.validation",
-    "Held-out share (0.1) or a JSONL of its own.  [default: none]",
+    "The validation set: a fraction of --data to hold out, such as 0.1, or a separate "
+    "file.  [default: none]",
     callback=share_or_file,
+    metavar="FRACTION|FILE",
 )
-@setting("train.eval_steps", "[default: each epoch]", int)
-@setting("train.patience", "Stop after so many without improvement.", int)
-@setting("train.save_steps", "[default: 100]", int)
-@setting("train.save_total_limit", "[default: 2]", int)
-@setting("train.deepspeed", "A DeepSpeed JSON of your own.")
-@click.option("--show-batch", is_flag=True, help="Print one batch, trained tokens marked, and end.")
-@click.option("--dry-run", is_flag=True, help="Print steps, tokens and memory, and end.")
+@setting(
+    "train.eval_steps",
+    "Compute the validation loss every N steps.  [default: once per epoch]",
+    int,
+    metavar="N",
+)
+@setting(
+    "train.patience",
+    "Stop after N validations without improvement, and keep the best weights. Needs "
+    "--validation.  [default: off]",
+    int,
+    metavar="N",
+)
+@setting("train.save_steps", "Save a checkpoint every N steps.  [default: 100]", int, metavar="N")
+@setting(
+    "train.save_total_limit",
+    "Keep at most N checkpoints besides the best one.  [default: 2]",
+    int,
+    metavar="N",
+)
+@setting("train.deepspeed", "A custom DeepSpeed configuration, as a JSON file.")
+@click.option(
+    "--show-batch",
+    is_flag=True,
+    help="Print the first batch with the trained tokens marked, and exit.",
+)
+@click.option(
+    "--dry-run",
+    is_flag=True,
+    help="Print the number of steps and tokens and the estimated memory, and exit.",
+)
 @json_option
 @train_options
 def train(fresh: bool, show_batch: bool, dry_run: bool, as_json: bool, **options: Any) -> None:
-    """Trains a LoRA adapter; OUTPUT/final_model is what later stages take.
+    """Fine-tunes a model on conversations, with LoRA by default.
 
-    However it was stopped, the same command resumes from the last checkpoint.
+    The result is OUTPUT/final_model, which you can pass to `raft train --checkpoint` or `benchmark
+    run --model`. If training is stopped, repeat the command to resume from the last checkpoint.
+
+    \b
+    Example:
+        halo-forge sft train --data data/train.jsonl --validation 0.1
     """
     settings = settings_of(**options)
     from haloforge.stages.preflight import check_sft

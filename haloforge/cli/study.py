@@ -10,21 +10,39 @@ from haloforge.console.output import json_option, show, to_stderr
 
 
 @click.command("study")
-@click.option("--output", default="runs/study", show_default=True, help="Folder of the runs.")
+@click.option(
+    "--output",
+    default="runs/study",
+    show_default=True,
+    help="The folder for the runs. Each seed runs in its subfolder seed_N.",
+)
 @click.option(
     "--results",
     type=FOLDER,
     default=Path("jobs/results/study"),
     show_default=True,
-    help="Folder of the seeds' results.",
+    help="The folder for the results. Each finished seed writes seed_N.json.",
 )
-@click.option("--seeds", default="0,1,2", show_default=True, callback=integers)
+@click.option(
+    "--seeds",
+    default="0,1,2",
+    show_default=True,
+    callback=integers,
+    help="The random seeds to run, separated by commas.",
+)
 @json_option
 @shared_options
 def study_command(
     output: str, results: Path, seeds: list[int], as_json: bool, fresh: bool, **options: Any
 ) -> None:
-    """The pipeline once a seed, then all seeds pooled. A seed that has its result is not run."""
+    """Runs the pipeline once for each seed, and pools the results.
+
+    Seeds that already have a file in --results are not run again.
+
+    \b
+    Example:
+        halo-forge study --config my.yaml --seeds 0,1,2 --results runs/results
+    """
     from haloforge.store.storage import within
 
     places = within(output, [f"seed_{seed}" for seed in seeds])
@@ -42,8 +60,8 @@ def study_command(
     trivial = ", ".join(f"{name} {rate:.0%}" for name, rate in pooled.trivial_rate.items())
     lines = [
         *estimates_table(pooled.models, pooled.differences),
-        f"trivial answers: {trivial}",
-        f"seeds {', '.join(map(str, pooled.seeds))} pooled: means over them, 95% intervals over "
-        f"problems; each seed's own: {results}",
+        f"trivial programs: {trivial}",
+        f"seeds {', '.join(map(str, pooled.seeds))} pooled: means over seeds, 95% intervals over "
+        f"problems. Results of each seed: {results}",
     ]
     show(as_json, lambda: study_tree(pooled, results), lambda: "\n".join(lines))

@@ -12,20 +12,31 @@ from haloforge.console.sanitize import visible
     "submit",
     context_settings={"ignore_unknown_options": True, "help_option_names": ["-h", "--help"]},
 )
-@click.option("--address", help="The job server: host, host:8265 or a URL.  [default: RAY_ADDRESS]")
-@click.option("--detach", is_flag=True, help="Print the job's id and end; the job keeps running.")
+@click.option(
+    "--address", help="The cluster's job server: HOST, HOST:8265 or a URL.  [default: RAY_ADDRESS]"
+)
+@click.option(
+    "--detach", is_flag=True, help="Print only the job's id and exit. The job keeps running."
+)
 @click.argument("stage")
 @click.argument("arguments", nargs=-1, type=click.UNPROCESSED)
 def submit_command(
     stage: str, arguments: tuple[str, ...], address: str | None, detach: bool
 ) -> None:
-    """Runs STAGE with ARGUMENTS as a job of a Ray cluster, and follows it to its end.
+    """Runs a stage as a job on a Ray cluster, and follows its log.
 
-    STAGE is prepare, sft, raft, benchmark, pipeline, verify or serve; ARGUMENTS are those of its
-    command. Files that they name by a relative path are uploaded; outputs must be absolute paths or
-    URIs. The job outlives this command, which exits with the job's exit code; submitted again, the
-    job resumes. Tokens and keys are those of the cluster's nodes: the environment is not sent. With
-    --detach only the job's id is printed; --json is passed to STAGE and ends the job's log.
+    STAGE is prepare, sft, raft, benchmark, pipeline, verify or serve. ARGUMENTS are the options of
+    that command. With --json, the stage's result comes last in the job's log.
+
+    Input files with relative paths are uploaded. Outputs must be absolute paths or URIs.
+    Environment variables are not sent, so tokens and keys must be set on the cluster's nodes.
+
+    This command exits with the job's exit code. If you interrupt it, the job keeps running. To
+    resume a job that has stopped, submit it again.
+
+    \b
+    Example:
+        halo-forge submit sft --output /shared/sft --address http://HEAD:8265
     """
     from haloforge.cli.job import job_of
     from haloforge.stages.submit import connect, follow, submit
@@ -45,7 +56,7 @@ def submit_command(
     try:
         code = follow(client, name, _write)
     except KeyboardInterrupt:
-        to_stderr(f"\nnot followed any more; the job keeps running: {logs}; {stop}")
+        to_stderr(f"\nThe job keeps running. Follow it: {logs}; {stop}")
         sys.exit(130)
     to_stderr(f"job {name}: exit code {code}")
     sys.exit(code)

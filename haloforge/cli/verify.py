@@ -5,7 +5,15 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from haloforge.cli.options import FILE, LOCAL, PLACE, setting, settings_of, shared_options
+from haloforge.cli.options import (
+    FILE,
+    FORMATS,
+    LOCAL,
+    PLACE,
+    settings_of,
+    shared_options,
+    verifier_option,
+)
 from haloforge.console.names import plural
 from haloforge.console.output import json_option, show, to_stderr
 
@@ -14,16 +22,31 @@ if TYPE_CHECKING:
 
 
 @click.command("verify")
-@click.option("--input", "source", type=LOCAL, help="Samples to score.")
-@click.option("--problems", type=PLACE, help="Problems that samples name: JSONL, or 'starter'.")
-@click.option("--references", type=PLACE, help="Problems whose own solutions to judge, instead.")
-@setting(
-    "verify.verifier", "Toolchain, path.py:Class, or 'cmd:./check.sh {file}'.  [default: auto]"
+@click.option(
+    "--input",
+    "source",
+    type=LOCAL,
+    help=f"The completions to score: a file ({FORMATS}), or a folder of Parquet files such as a "
+    "run's samples.",
 )
+@click.option(
+    "--problems",
+    type=PLACE,
+    help="The problems that the rows of --input name by problem_id: a file, a bundled set such "
+    "as starter, or suite/NAME.",
+)
+@click.option(
+    "--references",
+    type=PLACE,
+    help="Instead of --input, test the reference solutions of these problems: a file, a bundled "
+    "set such as starter, or suite/NAME.",
+)
+@verifier_option
 @click.option(
     "--output",
     type=FILE,
-    help="Verdicts (.parquet); for --references the failing ids (.txt or .jsonl).",
+    help="With --input, the .parquet file for the verdicts (required). With --references, a .txt "
+    "or .jsonl file for the ids of failing problems.",
 )
 @json_option
 @shared_options
@@ -36,7 +59,17 @@ def verify_command(
     fresh: bool,
     **options: Any,
 ) -> None:
-    """Scores stored samples without a model, or checks problems' reference solutions."""
+    """Scores stored completions, or tests the reference solutions of problems.
+
+    No model is loaded. Each row of --input has a `completion` or bare `code`, and either a
+    `problem_id` from --problems or the problem's own fields. With --references, the exit code is 1
+    if a solution fails.
+
+    \b
+    Example:
+        halo-forge verify --input samples.jsonl --problems starter --output out.parquet
+        halo-forge verify --references problems.jsonl --output failing.txt
+    """
     settings = settings_of(**options)
     if references is not None and source is None and problems is None:
         _references(settings, references, output, fresh, as_json)
@@ -67,9 +100,9 @@ def _samples(
     if rescoring.found.unused:
         report.say(f"{source}: fields not used: {', '.join(sorted(rescoring.found.unused))}")
     if not rescoring.tested:
-        report.say(f"{source}: no problem has tests: compiling is judged, correctness is not")
+        report.say(f"{source}: no problem has tests, so only compilation is checked")
     if rescoring.complete:
-        report.say(f"verify: all {rescoring.found.rows} verdicts are there already")
+        report.say(f"verify: all {rescoring.found.rows} verdicts exist already")
     else:
         with Session(settings) as session:
             rescore(session, rescoring)
@@ -105,6 +138,6 @@ def _references(
 
     show(as_json, lambda: proofs_tree(len(problems), results, output), text)
     if failed:
-        raise HaloforgeError(f"{len(failed)} of {len(results)} solutions fail their own problem")
+        raise HaloforgeError(f"{len(failed)} of {len(results)} reference solutions fail")
     if lost:
         raise InfraError(f"{len(lost)} of {len(results)} solutions could not be judged")

@@ -52,7 +52,7 @@ def print_preview(console: Console, seen: Preview) -> None:
     read = f"{seen.read:,} rows" if seen.complete else f"the first {seen.read:,} rows"
     _line(console, f"{seen.kept:,} of {read} become {what}; nothing was written")
     for reason, count in seen.left_out.items():
-        _line(console, f"  {count:,} not there: {visible(reason)}")
+        _line(console, f"  {count:,} left out: {visible(reason)}")
     if untested := untested_warning(seen.untested, seen.kept):
         _line(console, untested)
 
@@ -148,7 +148,7 @@ def _quantiles(numbers: Sequence[int]) -> str:
     if not numbers:
         return ""
     low, middle, high, most = np.percentile(numbers, [0, 50, 95, 100])
-    return f"least {low:,.0f}, median {middle:,.0f}, 95% at most {high:,.0f}, most {most:,.0f}"
+    return f"min {low:,.0f}, median {middle:,.0f}, 95th percentile {high:,.0f}, max {most:,.0f}"
 
 
 def _most_common(counts: Counter[str]) -> list[tuple[str, int]]:

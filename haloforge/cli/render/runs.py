@@ -88,7 +88,7 @@ def training_table(folder: Path) -> str:
     seconds, tokens = training["seconds"], training["trained_tokens"]
     rows = [["rows", f"{training['rows']:,}"]]
     if training["dropped_rows"]:
-        rows.append(["rows left out", f"{training['dropped_rows']:,} (no answer token fits)"])
+        rows.append(["rows left out", f"{training['dropped_rows']:,} (no completion token fits)"])
     rows += [["steps", f"{training['steps']:,}"], ["loss", _losses(training)]]
     if training.get("eval_loss") is not None:
         best = training.get("best_step")

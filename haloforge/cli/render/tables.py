@@ -127,9 +127,9 @@ def _facts(results: Mapping[str, Result]) -> list[str]:
                 f"{name}: INCOMPLETE, {result.infra_errors} samples lost to infrastructure errors"
             )
     if faults := faults_of(results.values()):
-        lines.append(f"Left out of all measures: {at_fault(faults)}")
+        lines.append(f"Left out of all metrics: {at_fault(faults)}")
     if not any(m.startswith("pass@") for result in results.values() for m in result.measures):
-        lines.append("No problem has tests: compiling was measured, correctness was not.")
+        lines.append("No problem has tests: only compilation was checked, not correctness.")
     return lines
 
 
@@ -139,8 +139,8 @@ def _protocol(result: Result) -> str:
     if name is None:
         return ""
     if protocol is None or protocol.harness is None:
-        return "protocol own: not as others publish figures of this suite"
-    changed = f"; set otherwise: {', '.join(protocol.departures)}" if protocol.departures else ""
+        return "protocol own: not comparable with published scores of this suite"
+    changed = f"; overridden: {', '.join(protocol.departures)}" if protocol.departures else ""
     return f"protocol {name}: {protocol.harness}{changed}"
 
 
@@ -169,7 +169,7 @@ def _estimates(models: Estimates, differences: Estimates) -> list[Rows]:
         head = [title, *(name.replace("_minus_", " - ") for name in by_model)]
         return [head, *map(list, zip(measures, *cells, strict=True))]
 
-    tables = [table("measure", models, str)]
+    tables = [table("metric", models, str)]
     return [*tables, table("paired difference", differences, signed)] if differences else tables
 
 
@@ -205,13 +205,13 @@ def scores_table(found: "Scores") -> str:
         for outcome, count in found.outcomes.most_common()
         if outcome not in UNSCORED
     ]
-    lines = columns([["outcome", "samples", "share", "reward"], *rows])
+    lines = columns([["outcome", "samples", "fraction", "reward"], *rows])
     mean = f", mean reward {found.rewards.total() / scored:.3f}" if scored else ""
     lines += ["", f"{scored} samples scored{mean}"]
     if found.lost:
         lines.append(
-            f"INCOMPLETE: {found.lost} samples lost to infrastructure errors (infra_error); the "
-            "same command judges them again"
+            f"INCOMPLETE: {found.lost} samples lost to infrastructure errors (infra_error); "
+            "repeat the command to score them"
         )
     if found.at_fault:
         samples = found.outcomes[Outcome.PROBLEM_ERROR]

@@ -22,17 +22,16 @@ def estimate_text(estimate: Estimate, settings: TrainSettings) -> str:
     largest = sorted(estimate.memory.items(), key=lambda part: -part[1])
     parts = ", ".join(f"{name} {size:,.0f}" for name, size in largest if size >= 0.5)
     facts = {
-        "rows": f"{estimate.rows:,} ({estimate.dropped:,} more have no answer token within "
+        "rows": f"{estimate.rows:,} ({estimate.dropped:,} more have no completion token within "
         f"train.max_length={settings.max_length})",
         "steps": f"{estimate.steps:,} of up to {settings.batch_for()} rows, "
         f"{settings.epochs:g} epochs",
-        "tokens": f"{estimate.tokens:,} an epoch, {estimate.trained_tokens:,} of them trained on; "
-        f"{1 - estimate.filled:.1%} padding beside them",
+        "tokens": f"{estimate.tokens:,} per epoch, {estimate.trained_tokens:,} of them trained on; "
+        f"{1 - estimate.filled:.1%} padding",
         "parameters": f"{estimate.parameters:,}, of which {estimate.trained_parameters:,} train "
         f"({share:.2%})",
         "workers": f"{estimate.workers}, ZeRO stage {settings.zero_stage}",
-        "memory": f"about {estimate.memory_mb:,.0f} MiB a worker, without what the libraries take: "
-        f"{parts}",
+        "memory": f"about {estimate.memory_mb:,.0f} MiB a worker, not counting libraries: {parts}",
     }
     return "\n".join(f"{name:<15}{text}" for name, text in facts.items())
 
@@ -99,7 +98,7 @@ def batch_text(seen: "Preview") -> str:
         )
         for pieces in packed.rows.values():
             lines.append("".join((f"{_OPEN}{text}{_CLOSE}" if on else text for text, on in pieces)))
-    lines.append(f"--- {_trained_tokens(seen)} tokens are trained on, those in {_OPEN} {_CLOSE}")
+    lines.append(f"--- {_trained_tokens(seen)} tokens are trained on, marked {_OPEN} {_CLOSE}")
     return "\n".join(lines)
 
 

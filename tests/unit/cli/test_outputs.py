@@ -169,6 +169,8 @@ def test_a_comparison_replaces_a_comparison(tmp_path, form, monkeypatch):
         done = CliRunner().invoke(cli, [*map(str, (*words, *results))])
         assert done.exit_code == 0, done.exception
     assert form == "json" or len(output.read_text().splitlines()[2]) > 40, "a row is one line"
+    output.write_text(output.read_text().replace("metric", "measure"))  # as earlier versions wrote
+    assert CliRunner().invoke(cli, [*map(str, (*words, a, b))]).exit_code == 0
     with output.open("a") as file:
         file.write("So b is worse.\n")
     assert REFUSED in refused(*words, a, b)
