@@ -29,36 +29,41 @@ from haloforge.verify.settings import VerifySettings
 
 RAFT_LEARNING_RATE = 5e-5
 RECIPES = Path(__file__).parents[1] / "recipes"
+_ABBREVIATIONS = {"lr": "learning_rate", "bs": "batch_size", "r": "rank", "lora_r": "rank"}
+_NEAR = 0.75  # difflib's similarity from which a key is suggested
 
 
 class NodeKind(Row):
-    """Identical nodes: how many there can be at most, and Ray's resources on each."""
+    """A group of identical nodes: their maximum number, and the Ray resources of each."""
 
     count: int = Field(ge=1)
     resources: dict[str, Annotated[float, Field(ge=0)]]
 
 
 class RaySettings(Section):
-    """Which Ray, and what of it is used."""
+    """The Ray cluster to run on, and which of its resources to use."""
 
     address: str | None = None
-    """Of a cluster, as RAY_ADDRESS; None starts a private Ray on this machine."""
+    """Address of a Ray cluster, in the format of RAY_ADDRESS. If null, RAY_ADDRESS is used, and
+    without it a private Ray instance starts on this machine."""
     num_cpus: int | None = Field(None, ge=1)
-    """Of the private Ray; None leaves it to Ray."""
+    """Number of CPUs for the private Ray instance. If null, Ray detects it."""
     object_store_mb: int = Field(512, ge=100)
-    """Of the private Ray."""
+    """Size of the private Ray instance's object store, in MB."""
     compute_resource: str | None = None
-    """Custom Ray resource of the nodes for engines and trainers; None is any node with a GPU, or
-    with a CPU where there are none."""
+    """Custom Ray resource that marks the nodes for engines and trainers. If null, they use any node
+    with a GPU, or any node with a CPU if the cluster has no GPUs."""
     scales_to: list[NodeKind] | None = None
-    """All nodes that the cluster has once its autoscaler added what it may, as in [{count: 8,
-    resources: {CPU: 96, GPU: 8}}]; None is what `ray up` was told, else no nodes are added."""
+    """All nodes of an autoscaling cluster at its maximum size, such as `[{count: 8, resources:
+    {CPU: 96, GPU: 8}}]`. If null, the configuration given to `ray up` is used. Without one, the
+    cluster is assumed not to grow."""
     wait_s: float = Field(900, ge=0)
-    """Seconds to wait for nodes that are added, or that were lost and may come back."""
+    """Seconds to wait for new nodes to start, or for lost nodes to come back."""
     same_versions: bool = True
-    """Refuse nodes with other versions of what shapes a result."""
+    """Refuse nodes whose versions of Python, haloforge or the packages that affect results differ
+    from the driver's."""
     check_memory: bool = True
-    """Refuse models that by estimate do not fit the nodes' memory."""
+    """Refuse a model if its estimated memory use does not fit the nodes."""
 
     @field_serializer("address")
     def _stored(self, address: str | None) -> str | None:
@@ -67,39 +72,42 @@ class RaySettings(Section):
 
 
 class SftSettings(Section):
-    """Supervised fine-tuning on given answers."""
+    """Supervised fine-tuning (SFT)."""
 
     data: str | None = "starter"
-    """Conversations to train on: a JSONL file, or `starter`; with null a pipeline has no SFT."""
+    """Conversations to train on: a file, or a bundled set such as `starter`. If null, a pipeline
+    skips SFT."""
     difficulty: list[str] = []
-    """Only references of these difficulties, where `data` is the starter set; empty for all."""
+    """Train only on reference solutions of these difficulties, if `data` is the starter set. An
+    empty list uses all."""
     limit: int | None = Field(None, ge=1)
-    """A fixed subset of so many conversations."""
+    """Use only this many conversations, always the same subset. If null, all are used."""
     validation: Annotated[float, Field(gt=0, lt=1)] | str | None = None
-    """Held out of training: a share of the conversations, in which no prompt is trained on, or a
-    file."""
+    """Validation data: a file, or the fraction of `data` to hold out. Conversations with the same
+    prompt are held out together. If null, there is no validation."""
     output: str = "models/sft"
-    """Folder of the run."""
+    """Output folder of the SFT run."""
     epochs: float | None = Field(None, gt=0)
-    """In place of `train.epochs`."""
+    """Number of epochs for SFT. Overrides `train.epochs`."""
     learning_rate: float | None = Field(None, gt=0)
-    """In place of `train.learning_rate`."""
+    """Learning rate for SFT. Overrides `train.learning_rate`."""
 
 
 class Settings(Section):
-    """Everything that can be set."""
+    """All settings."""
 
     model: str | None = None
-    """Base model: `smollm2-135m`, a folder, or a Hugging Face id; None chooses by whether Ray sees
-    a GPU."""
+    """Base model: `smollm2-135m`, a folder, or a Hugging Face id. If null, it is
+    `Qwen/Qwen2.5-Coder-7B-Instruct` if Ray sees a GPU, and `smollm2-135m` otherwise."""
     system: str | None = None
     """System prompt."""
     language: str | None = None
-    """Of answers to problems that name none."""
+    """Programming language for problems that do not specify one."""
     seed: int = Field(0, ge=0)
-    """Of training, selection and resampling; engines draw anew each time."""
+    """Random seed for training, data splits, sample selection and the bootstrap. Generation is not
+    seeded, so two runs with the same seed give different completions."""
     output: str = "runs/pipeline"
-    """Folder of a pipeline."""
+    """Output folder of `halo-forge pipeline`."""
     ray: RaySettings = RaySettings()
     rollout: RolloutSettings = RolloutSettings()
     verify: VerifySettings = VerifySettings()
@@ -112,8 +120,8 @@ class Settings(Section):
     generate: GenerateSettings = GenerateSettings()
     observe: ObserveSettings = ObserveSettings()
     chat_template_kwargs: dict[str, bool | int | float | str] = {}
-    """Variables of the model's chat template, such as `enable_thinking: false`. An adapter keeps
-    those that it was trained with."""
+    """Variables for the model's chat template, such as `enable_thinking: false`. An adapter keeps
+    the values that it was trained with."""
 
     @model_validator(mode="before")
     @classmethod
@@ -240,21 +248,44 @@ def _check_keys(tree: dict[str, Any], model: type[BaseModel], place: str, above:
     for key, value in tree.items():
         name, field = f"{above}{key}", model.model_fields.get(str(key))
         if field is None:
-            known = [*by_dotted_name(Settings().model_dump())]
-            same_key = [other for other in known if other.rpartition(".")[2] == key]
-            [nearest] = get_close_matches(name, same_key or known, 1, cutoff=0)
+            nearest = _nearest_setting(name)
             if nearest == name:
                 written = name.replace(".", ": {") + ": ..." + "}" * name.count(".")
                 raise InputError(f"{place}: write '{name}' as '{written}'")
-            raise InputError(f"{place}: unknown setting '{name}'; did you mean '{nearest}'?")
+            hint = f"did you mean '{nearest}'?" if nearest else "`halo-forge config` lists them all"
+            raise InputError(f"{place}: unknown setting '{name}'; {hint}")
         section = field.annotation
         if isinstance(section, type) and issubclass(section, BaseModel):
             if value is None:
                 tree[key] = {}
             elif not isinstance(value, dict):
-                raise InputError(f"{place}: '{key}' holds settings of its own, found {value!r}")
+                raise InputError(f"{place}: '{key}' is a section of settings, found {value!r}")
             else:
                 _check_keys(value, section, place, f"{name}.")
+
+
+def _nearest_setting(name: str) -> str | None:
+    """The setting or section that the dotted `name` may stand for, or None if nothing is near."""
+    known = [*by_dotted_name(Settings().model_dump())]
+    known += sorted({each.rpartition(".")[0] for each in known} - {""})
+    if name in known:
+        return name
+    section, _, key = name.rpartition(".")
+    keys = {each: each.rpartition(".")[2] for each in known}
+    key = _ABBREVIATIONS.get(key, key)
+    # The key's own section comes first, then the order of the settings.
+    ordered = sorted(known, key=lambda each: each.rpartition(".")[0] != section)
+    own = [keys[each] for each in known if each.rpartition(".")[0] == section]
+    near = [
+        *([key] if key in keys.values() else []),
+        *get_close_matches(key, own, 1, _NEAR),
+        *get_close_matches(key, keys.values(), 1, _NEAR),
+    ]
+    if near:
+        return next(each for each in ordered if keys[each] == near[0])
+    longer = (each for each in ordered if f"_{key}_" in f"_{keys[each]}_")
+    shorter = (each for each in ordered if f"_{key}".endswith(f"_{keys[each]}"))
+    return next(longer, None) or next(shorter, None)
 
 
 def _check_secrets(settings: Settings) -> None:
@@ -274,6 +305,6 @@ def _put(tree: dict[str, Any], keys: Sequence[str], value: Any) -> None:
     for key in keys[:-1]:
         inner = tree.setdefault(key, {})
         if not isinstance(inner, dict):
-            raise InputError(f"setting '{key}' holds no settings of its own, found {inner!r}")
+            raise InputError(f"setting '{key}' is not a section of settings, found {inner!r}")
         tree = inner
     tree[keys[-1]] = value

@@ -14,42 +14,49 @@ def _default_k(settings: dict[str, Any]) -> tuple[int, ...]:
 
 
 class BenchmarkSettings(Section):
-    """One measurement of a model."""
+    """Evaluation of a model on a set of problems."""
 
     limit: int | None = Field(None, ge=1)
-    """A fixed subset of so many problems."""
+    """Use only this many problems, always the same subset. If null, all are used."""
     difficulty: list[str] = []
-    """Only problems of these difficulties; empty for all."""
+    """Use only problems of these difficulties. An empty list uses all."""
     exclude: str | None = None
-    """File with ids of problems to leave out: one a line, or JSON lines with `problem_id`."""
+    """File with the ids of problems to exclude: one id per line, or JSON lines with
+    `problem_id`."""
     prompts: str = "starter/test"
-    """Problems to measure on: a file, a bundled set, or `suite/NAME`."""
+    """Problems to evaluate on: a file, a bundled set, or `suite/NAME`."""
     protocol: Literal["official", "own"] = "official"
-    """How a suite is asked, sampled and judged: `official` is as the harness whose figures others
-    publish, but for what you set; `own` takes 10 samples at 0.7, as for all other problems."""
+    """How a suite is prompted, sampled and verified. `official` follows the harness behind the
+    suite's published scores, except for settings that you set yourself. `own` treats the suite like
+    any other problems: by default, 10 samples at temperature 0.7."""
     samples: int = Field(10, ge=1)
-    """Answers to each problem (n); a suite's protocol may say another number."""
+    """Number of completions per problem (the n of pass@k). If you do not set it, a suite's protocol
+    may use another number."""
     attempts: int = Field(1, ge=1)
-    """Answers in a row, as `raft.attempts`; pass@k stays that of the first."""
+    """Maximum number of attempts per sample, with feedback after each failure, as in
+    `raft.attempts`. pass@k counts only the first attempt."""
     k: tuple[int, ...] = Field(default_factory=_default_k)
-    """Of pass@k and compile@k; by default 1, 5 and 10, as far as `samples` allow."""
+    """Values of k for pass@k and compile@k. The default is those of 1, 5 and 10 that do not exceed
+    `samples`."""
     temperature: float | None = Field(None, ge=0)
-    """In place of `rollout.temperature`; with one sample a problem decoding is greedy."""
+    """Sampling temperature for the benchmark. Overrides `rollout.temperature`. With one sample per
+    problem, decoding is greedy."""
     resamples: int = Field(10_000, ge=100)
-    """Bootstrap resamples behind each interval."""
+    """Number of bootstrap resamples for each confidence interval."""
     raw: bool = True
-    """Also judge each completion as it stands, with nothing extracted."""
+    """Also verify each completion as it is, without extracting the code from it."""
     prompt_style: Literal["auto", "instruct", "base"] = "auto"
-    """How a suite asks: as a turn of a chat, or as text to continue."""
+    """Prompt format for a suite: a chat message (`instruct`) or text to continue (`base`)."""
     data_dir: str | None = None
-    """Folder with the suites' data, or one folder for each."""
+    """Folder with the suites' data files, either directly or in one subfolder per suite. If null,
+    the cache folder is used."""
     from_date: date | None = None
-    """First day of problems, of a suite that has dates."""
+    """Use only problems from this date or later, if the suite has dates."""
     to_date: date | None = None
-    """Last day of problems, of a suite that has dates."""
+    """Use only problems from this date or earlier, if the suite has dates."""
     served_model: str | None = None
-    """The model's name on its server, if `model` is an OpenAI-compatible address. None takes the
-    first that the server lists."""
+    """Name of the model on its server, if `model` is an OpenAI-compatible address. If null, the
+    first model that the server lists is used."""
 
     @model_validator(mode="before")
     @classmethod

@@ -12,24 +12,27 @@ ASKING = {
 
 
 class GenerateSettings(Section):
-    """How an LLM is asked for problems. Where `answer_tokens`, `in_flight` and `timeout_s` are not
-    set, those of the backend hold (see backends.yaml)."""
+    """Requests to an LLM server. If `answer_tokens`, `in_flight` or `timeout_s` is not set, the
+    backend's default applies (see backends.yaml)."""
 
     temperature: float | None = Field(None, ge=0, le=2)
-    """None leaves it to the server: some models take no other than theirs."""
+    """Sampling temperature. If null, the server's default is used. Some models accept no other
+    value."""
     answer_tokens: int | None = Field(8192, ge=64)
-    """Most tokens of one answer, its reasoning included; None for as many as the server allows.
-    Where it is not set, `openai`, `deepseek` and `anthropic` get 32768, and others 8192 with
-    `generate.max_tokens`, else None."""
+    """Maximum number of tokens in one completion, including reasoning. If null, the server's limit
+    applies. The default depends on the backend: 32768 for `openai`, `deepseek` and `anthropic`. For
+    other backends it is 8192 if `generate.max_tokens` is set, and null otherwise."""
     in_flight: int = Field(16, ge=1, le=1024)
-    """Requests that wait for their answer at once; where it is not set, 1 with `ollama`."""
+    """Maximum number of concurrent requests. For `ollama` the default is 1."""
     requests_per_minute: float | None = Field(None, gt=0)
-    """Requests that are sent in a minute at most, those sent again included."""
+    """Maximum number of requests per minute, including retries. If null, there is no limit."""
     max_tokens: int | None = Field(None, ge=1)
-    """Tokens that all answers of an output may cost, read and written, over all attempts."""
+    """Total budget of prompt and completion tokens for one output, including resumed runs. If null,
+    there is no limit."""
     timeout_s: float = Field(300, gt=0)
-    """How long a server may be silent; where it is not set, 600."""
+    """Seconds to wait for data from the server before a request times out. If you do not set it,
+    every backend waits 600 seconds instead of the listed default."""
     retries: int = Field(6, ge=0)
-    """How often a request is sent again after a failure that may pass."""
+    """Maximum number of retries of a request after a temporary failure."""
     similar: float = Field(0.8, gt=0, le=1)
-    """Jaccard similarity from which on a row is a near duplicate of an earlier one."""
+    """Minimum Jaccard similarity at which a row counts as a near duplicate of an earlier row."""

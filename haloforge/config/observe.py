@@ -8,18 +8,19 @@ from haloforge.schema import Section
 
 
 class ObserveSettings(Section):
-    """How a run is watched; nothing of it changes the results."""
+    """Monitoring of a run. These settings do not affect its results."""
 
     enabled: bool = True
-    """False turns off metrics, logs, trackers and the report that is updated while it runs."""
+    """Write metrics and logs, send them to trackers, and update the report during the run."""
     every_s: float = Field(10, gt=0)
-    """Seconds between two looks at engines, verifiers and trainers."""
+    """Seconds between two polls of the engines, verifiers and trainers."""
     log_level: Literal["debug", "info", "warning"] = "info"
-    """`debug` also writes a line for each sample."""
+    """Log level. `debug` also logs a line for each sample."""
     report_s: float = Field(120, ge=0)
-    """Seconds between updates of the report within a stage; 0 updates it only between stages."""
+    """Seconds between updates of the report during a stage. With 0, it is updated only between
+    stages."""
     trackers: list[Literal["tensorboard", "wandb", "mlflow"]] = ["tensorboard"]
-    """Where curves go; `wandb` and `mlflow` must be installed."""
+    """Experiment trackers to log to. `wandb` and `mlflow` must be installed separately."""
     project: str = "haloforge"
-    """Project or experiment of the trackers, which are found by their own variables
-    (WANDB_BASE_URL, WANDB_MODE, MLFLOW_TRACKING_URI)."""
+    """Project or experiment name in the trackers. Configure the trackers with their own environment
+    variables (WANDB_BASE_URL, WANDB_MODE, MLFLOW_TRACKING_URI)."""

@@ -6,34 +6,39 @@ from haloforge.schema import Section
 
 
 class PlanSettings(Section):
-    """The machines that `halo-forge plan` reckons with; no run reads them. GB are 2^30 bytes."""
+    """The hardware that `halo-forge plan` assumes. Runs ignore it. A GB is 2^30 bytes."""
 
     nodes: int = Field(1, ge=1)
-    """Nodes for engines and trainers."""
+    """Number of nodes for engines and trainers."""
     gpus_per_node: int = Field(0, ge=0)
-    """0 puts all on CPUs."""
+    """Number of GPUs per node. With 0, everything runs on CPUs."""
     gpu_memory_gb: float = Field(79, gt=0)
-    """A card sold as 80 GB has 79."""
+    """Memory of each GPU, in GB of 2^30 bytes. A card sold as 80 GB has 79."""
     cpus_per_node: int | None = Field(None, ge=1)
-    """None for those of this machine."""
+    """Number of CPUs per node. If null, this machine's number is used."""
     node_memory_gb: float | None = Field(None, gt=0)
-    """None for that of this machine."""
+    """RAM per node, in GB. If null, this machine's RAM is used."""
     disk_gb: float | None = Field(None, gt=0)
-    """Free disk of a node; None is not checked."""
+    """Free disk space per node, in GB. If null, disk space is not checked."""
     verifier_nodes: int = Field(0, ge=0)
-    """Nodes without a GPU, for verifiers."""
+    """Number of additional nodes without GPUs, for verifiers."""
     verifier_cpus: int = Field(16, ge=1)
-    """Of each of those."""
+    """Number of CPUs per verifier node."""
     verifier_memory_gb: float | None = Field(None, gt=0)
-    """Of each of those; None for `node_memory_gb`."""
+    """RAM per verifier node, in GB. If null, `node_memory_gb` is used."""
     architecture: str | None = None
-    """The base's `config.json`, or its folder, where the base itself is not available."""
+    """The base model's `config.json`, or its folder. Use it if the model itself is not
+    available."""
     engine_tokens_per_s: float | None = Field(None, gt=0)
-    """Tokens that one engine generates; None takes the rate of the run in `--rates-from`, without
-    which no hours are estimated."""
+    """Tokens per second that one engine generates. If null, the rate comes from the run in
+    `--rates-from`. Without such a run it is computed from the data sheet of an H100 SXM for GPUs,
+    and is unknown for CPUs."""
     trainer_tokens_per_s: float | None = Field(None, gt=0)
-    """Answer tokens that one trainer trains on."""
+    """Completion tokens per second that one trainer trains on. If null, the rate is found in the
+    same way as `engine_tokens_per_s`."""
     programs_per_s: float | None = Field(None, gt=0)
-    """Programs that one CPU judges."""
+    """Programs per second that one CPU verifies. If null, the estimated hours do not include
+    verification."""
     answer_tokens: float | None = Field(None, gt=0)
-    """Mean tokens of an answer; None for that of the measured run, else `rollout.max_tokens`."""
+    """Mean number of tokens in a completion. If null, it is the mean of the run in `--rates-from`,
+    or else `rollout.max_tokens` plus `rollout.thinking_tokens`."""

@@ -28,106 +28,125 @@ _Percent = Annotated[float, BeforeValidator(_fraction)]
 
 
 class RaftSettings(Section):
-    """RAFT (Dong et al. 2023): sample, judge, keep the best, train on them, repeat."""
+    """RAFT (Dong et al. 2023): sample, verify, keep the best completions, train, and repeat."""
 
     objective: str = "raft"
-    """What it trains for: one of the table in docs/raft.md, or `file.py:Class`. Most learn from
-    wrong answers too; then, of the rules below, only `max_train_samples` applies."""
+    """Training objective: `raft`, `raft++`, `reinforce-rej`, `grpo`, `dr-grpo`, `rloo`, `maxrl`,
+    `distill`, or a custom `file.py:Class` (see docs/raft.md). All built-in objectives except `raft`
+    and `raft++` also learn from wrong completions. For those, `max_train_samples` is the only
+    selection setting that applies."""
     limit: int | None = Field(None, ge=1)
-    """A fixed subset of so many problems."""
+    """Use only this many problems, always the same subset. If null, all are used."""
     difficulty: list[str] = []
-    """Only problems of these difficulties; empty for all."""
+    """Use only problems of these difficulties. An empty list uses all."""
     exclude: str | None = None
-    """File with ids of problems to leave out: one a line, or JSON lines with `problem_id`."""
+    """File with the ids of problems to exclude: one id per line, or JSON lines with
+    `problem_id`."""
     prompts: str = "starter"
-    """Problems to sample: a file, `starter`, or another bundled set."""
+    """Problems to train on: a file, or a bundled set such as `starter`."""
     checkpoint: str | None = None
-    """Model or adapter to start from; None for the base."""
+    """Model or adapter to start from. If null, training starts from the base model."""
     output: str = "models/raft"
-    """Folder of the run."""
+    """Output folder of the RAFT run."""
     cycles: int = Field(5, ge=1)
-    """How often to sample and train."""
+    """Number of cycles. Each cycle samples, verifies and trains."""
     samples_per_prompt: int = Field(8, ge=1)
-    """Answers to each problem in a cycle."""
+    """Number of completions per problem in each cycle (the group size)."""
     adaptive: bool = False
-    """Draw in rounds: as many answers in all, but more to the problems whose answers differ."""
+    """Sample in rounds. The total number of completions stays the same, but more of them go to
+    problems with mixed results."""
     budget: str | None = None
-    """The most that sampling may cost in a cycle: `2M tokens`, `30 min`. None: no limit."""
+    """Limit on sampling in each cycle, in tokens or time, such as `2M tokens` or `30 min`. If null,
+    there is no limit."""
     attempts: int = Field(1, ge=1)
-    """Answers in a row to a problem: after one that failed the model sees its program and what the
-    compiler or a public test said, and answers again."""
+    """Maximum number of attempts per sample. After a failed attempt, the model sees its program and
+    the feedback from the compiler or a public test, and tries again."""
     overlap: bool = False
-    """While a cycle trains, draw the samples of the next one, by the policy that it trains from."""
+    """Sample the next cycle while the current cycle trains. The samples come from the policy before
+    that training, so they are one cycle off-policy."""
     reward_threshold: float | None = Field(None, gt=0, le=1)
-    """Least reward of an answer to train on; None is 1, all tests passed, where a problem has tests
-    that run, and else 0.5: it compiles."""
+    """Minimum reward of a completion to train on. If null, it is 1 (all tests pass) for problems
+    whose tests are run, and 0.5 (the program compiles) for other problems."""
     keep_top_percent: _Percent = Field(0.5, gt=0, le=1)
-    """Part of a problem's answers at or above the threshold to keep, rounded up: `50%`, `50` or
-    `0.5`; 1 is all."""
+    """Fraction to keep of each problem's completions that reach the threshold, rounded up. Write it
+    as `50%`, `50` or `0.5`. The value 1 keeps all."""
     drop_solved_by_all: bool = False
-    """Leave out problems that all of their answers solve."""
+    """Do not train on a problem if all of its completions solve it."""
     drop_solved_by_none: bool = False
-    """Leave out problems that none of their answers solves."""
+    """Do not train on a problem if none of its completions solves it."""
     max_per_problem: int | None = Field(None, ge=1)
-    """Most answers to one problem to train on, the best first."""
+    """Maximum number of completions per problem to train on. The best are kept. If null, there is
+    no limit."""
     max_train_samples: int | None = Field(None, ge=1)
-    """Most answers to train on in a cycle, the best first."""
+    """Maximum number of completions to train on in a cycle. The best are kept, or a random subset
+    if the objective also learns from wrong completions. If null, there is no limit."""
     min_samples: int = Field(1, ge=1)
-    """With fewer samples to train on the run stops or, with `problems_per_cycle`, skips the
-    cycle."""
+    """Minimum number of samples to train on in a cycle. With fewer, the run stops. If
+    `problems_per_cycle` is set, the cycle is skipped instead."""
     train_on: Literal["cycle", "all"] = "cycle"
-    """`all` also trains on what earlier cycles chose."""
+    """Samples to train on: `cycle` uses only this cycle's, and `all` adds those that earlier cycles
+    selected."""
     curriculum: Literal["none", "historical"] = "none"
-    """`historical` rests problems whose latest pass rate is outside `curriculum_bounds`."""
+    """`historical` skips problems whose latest pass rate is outside `curriculum_bounds`. `none`
+    skips no problems."""
     curriculum_bounds: tuple[_Share, _Share] = (0.1, 0.9)
-    """Pass rates between which problems are sampled, both inclusive."""
+    """Minimum and maximum pass rate of the problems that the curriculum samples, both inclusive."""
     curriculum_rest: int = Field(2, ge=0)
-    """Cycles for which a problem rests before it is measured again; epochs with
-    `problems_per_cycle`."""
+    """Number of cycles for which the curriculum skips a problem before it samples it again. If
+    `problems_per_cycle` is set, this counts epochs."""
     history: str | None = None
-    """The `pass_rates.jsonl` of an earlier run, or its folder."""
+    """Initial pass rates for the curriculum: the `pass_rates.jsonl` of an earlier run, or that
+    run's folder."""
     temperature: float | None = Field(None, ge=0)
-    """In place of `rollout.temperature`."""
+    """Sampling temperature for RAFT. Overrides `rollout.temperature`."""
     temperature_in_loss: bool = False
-    """Divide the logits by that temperature in the loss of `raft` too, as the other objectives
-    do."""
+    """Divide the logits by the sampling temperature in the loss of the `raft` objective. The other
+    objectives always do."""
     epochs: float | None = Field(None, gt=0)
-    """In place of `train.epochs`; 1 for objectives other than `raft` where neither is set."""
+    """Number of epochs over each cycle's samples. If null, `train.epochs` is used, with two
+    exceptions. It is 1 if `problems_per_cycle` is set, and it is 1 for objectives other than `raft`
+    unless you set `train.epochs`."""
     learning_rate: float | None = Field(None, gt=0, allow_inf_nan=False)
-    """Of the first cycle; by default `train.learning_rate` where that is set, else 5e-5."""
+    """Learning rate of the first cycle, or the peak of the schedule if `problems_per_cycle` is set.
+    The default is `train.learning_rate` if you set that, and 5e-5 otherwise."""
     learning_rate_decay: float = Field(0.85, gt=0, le=1)
-    """Factor from cycle to cycle."""
+    """Factor by which the learning rate is multiplied after each cycle. Cannot be used with
+    `problems_per_cycle`."""
     min_learning_rate: float = Field(1e-6, gt=0, allow_inf_nan=False)
-    """The decay stops here."""
+    """Minimum learning rate that `learning_rate_decay` can reach."""
     eval_prompts: str | None = None
-    """Problems to score each cycle on; none of them may be in `prompts`."""
+    """Validation problems on which cycles are evaluated. They must not overlap with `prompts`."""
     eval_samples: int = Field(4, ge=1)
-    """Answers to each of those problems."""
+    """Number of completions per validation problem."""
     patience: int | None = Field(None, ge=1)
-    """Stop after so many cycles without a sure gain on `eval_prompts`: the 95% interval of the
-    difference, paired by problem, is above 0."""
+    """Stop after this many cycles without a statistically significant gain on `eval_prompts`. A
+    gain is significant if the 95% interval of the difference, paired by problem, is above 0. If
+    null, the run does not stop early."""
     problems_per_cycle: int | None = Field(None, ge=1)
-    """Number of problems in each cycle, taken in turn from shuffled epochs. The cycles then share
-    one optimizer and one learning-rate schedule. None uses all problems in every cycle."""
+    """Number of problems in each cycle, taken in order from shuffled epochs. The cycles then share
+    one optimizer and one learning-rate schedule. If null, every cycle uses all problems."""
     steps_per_cycle: int = Field(1, ge=1)
-    """Optimizer steps in each pass over a cycle's samples, with `problems_per_cycle`. The samples
-    of a problem are always in one step."""
+    """Number of optimizer steps per epoch over a cycle's samples, if `problems_per_cycle` is set.
+    All samples of a problem are in the same step."""
     eval_every: int = Field(1, ge=1)
-    """Number of cycles between two scores on `eval_prompts`. The last cycle is always scored."""
+    """Number of cycles between evaluations on `eval_prompts`. The last cycle is always
+    evaluated."""
     keep_adapters: int | None = Field(None, ge=2)
-    """Keep this many of the newest adapters, and the best one. None keeps all."""
+    """Number of most recent adapters to keep, in addition to the best one. If null, all are
+    kept."""
     teacher: str | None = None
     """A stronger model: a Hugging Face id, a folder, or an OpenAI-compatible address. With the
-    objective `raft` it answers the problems that the policy did not solve. With `distill` the
-    policy learns its probabilities."""
+    `raft` objective, it writes completions for the problems that the policy did not solve. With
+    `distill`, the policy learns its token probabilities."""
     teacher_model: str | None = None
-    """The name under which the teacher is served. None takes the first that its server lists."""
+    """Name of the teacher on its server. If null, the first model that the server lists is used."""
     teacher_samples: int = Field(4, ge=1)
-    """Maximum number of completions that the teacher writes for a problem, until one is right."""
+    """Maximum number of completions that the teacher writes for a problem. It stops at the first
+    correct one."""
     use_references: bool = False
-    """Train on the `reference` of a problem that neither the policy nor a teacher solved."""
+    """Train on a problem's `reference` solution if neither the policy nor a teacher solved it."""
     distill_reward_weight: float = Field(0.0, ge=0, allow_inf_nan=False)
-    """Weight of GRPO's loss, which the objective `distill` adds to the KL divergence."""
+    """Weight of the GRPO loss that the `distill` objective adds to the KL divergence."""
 
     def problems_in_cycle(self, problems: int) -> int:
         """How many of this many problems a cycle takes."""

@@ -6,48 +6,53 @@ from haloforge.schema import Section
 
 
 class ServeSettings(Section):
-    """What is served, where, and by how many replicas."""
+    """The models to serve, the server's address, and the number of replicas."""
 
     models: list[str] = []
-    """Bases, adapters, or folders of RAFT runs, whose adapters are served as they come; each may
-    be written NAME=MODEL."""
+    """Base models, adapters or RAFT run folders to serve. A run's new adapters are served as they
+    appear. Write `NAME=MODEL` to choose a model's name."""
     host: str = "127.0.0.1"
-    """Where to listen."""
+    """Address to listen on."""
     port: int = Field(8000, ge=1, le=65535)
+    """Port to listen on."""
     require_key: bool = False
-    """Do not start without an API key in HALOFORGE_API_KEY."""
+    """Refuse to start unless HALOFORGE_API_KEY holds an API key."""
     min_replicas: int = Field(1, ge=0)
-    """Engines for each base, at least; with 0 the first request after a pause waits for one."""
+    """Minimum number of engines per base model. With 0, the first request after an idle period
+    waits for an engine to start."""
     max_replicas: int = Field(1, ge=1)
-    """Engines for each base, at most."""
+    """Maximum number of engines per base model."""
     target_ongoing_requests: float | None = Field(None, gt=0)
-    """Running requests per engine that scaling aims at; None for `rollout.max_num_seqs`."""
+    """Autoscaling target for the number of running requests per engine. If null,
+    `rollout.max_num_seqs` is used."""
     upscale_delay_s: float = Field(30, ge=0)
-    """An engine is added after so many seconds with more."""
+    """Seconds that the load must stay above the target before an engine is added."""
     downscale_delay_s: float = Field(600, ge=0)
-    """An engine is removed after so many seconds with less."""
+    """Seconds that the load must stay below the target before an engine is removed."""
     max_adapters: int = Field(16, ge=1)
-    """Adapters that a replica keeps in memory."""
+    """Maximum number of adapters that a replica keeps in memory."""
     max_loras: int = Field(4, ge=1)
-    """Adapters that can answer at the same moment."""
+    """Maximum number of adapters that can generate at the same time."""
     max_lora_rank: int | None = Field(None, ge=1)
-    """Largest rank of adapters that come later; None for that of the largest there is, at least
-    `train.lora.rank`."""
+    """Maximum rank of adapters that are added after the server starts. If null, it is the largest
+    rank of the existing adapters, and at least `train.lora.rank`."""
     tool_parser: str | None = None
-    """vLLM's name for how the models write tool calls, such as llama3_json; None follows chat
-    templates of Qwen and Hermes."""
+    """Name of vLLM's tool call parser, such as `llama3_json`. If null, it is chosen from the chat
+    template, which works for Qwen and Hermes templates."""
     verified_samples: int = Field(0, ge=0)
-    """Most answers that are drawn for a request with tests, of which one that passes is returned;
-    with 0 such requests are refused. `verify` limits how they are judged."""
+    """Maximum number of completions to generate for a request that includes tests. The server
+    returns the first that passes, or else the best. With 0, such requests are refused. The limits
+    under `verify` apply to the tests."""
     verified_wall_s: float = Field(300, gt=0)
-    """Most seconds that the tests of a request may run on one answer: their number times the time
-    limit of each."""
+    """Maximum time in seconds that a request's tests may need for one completion, counted as the
+    number of tests times the time limit of each."""
     verified_kb: int = Field(1024, gt=0)
-    """Most that the tests of a request may hold."""
+    """Maximum size of a request's tests, in KB."""
     allow_origins: list[str] = []
-    """Web pages that may ask from a browser, such as https://chat.example.org."""
+    """Origins that may send requests from a browser (CORS), such as `https://chat.example.org`."""
     allow_hosts: list[str] = []
-    """Names other than `host` to answer to without an API key, such as that of a proxy in front."""
+    """Host names other than `host` that the server accepts without an API key, such as the name of
+    a reverse proxy."""
 
     @model_validator(mode="after")
     def _check(self) -> "ServeSettings":

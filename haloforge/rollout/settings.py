@@ -12,56 +12,62 @@ SKIP_CHECK = "rollout.check_policy=false"
 
 
 class RolloutSettings(Section):
-    """How answers are generated."""
+    """The inference engines and their sampling parameters."""
 
     engine: Literal["auto", "vllm", "transformers"] = "auto"
-    """`auto` takes vLLM where it is installed."""
+    """Inference engine. `auto` uses vLLM if it is installed, and transformers otherwise."""
     engines: int | None = Field(None, ge=1)
-    """None for as many as the GPUs allow, and one on CPUs."""
+    """Number of engines. If null, it is as many as the GPUs allow, or one on CPUs."""
     tensor_parallel: int = Field(1, ge=1)
-    """GPUs of one engine."""
+    """Number of GPUs per engine (the tensor parallel size)."""
     placement: Literal["auto", "disaggregated", "colocated"] = "auto"
-    """`colocated`: engines and trainers take turns on the same GPUs, and engines sleep while
-    trainers train; `auto` takes it where `engines` is None and an engine fits one GPU."""
+    """How engines and trainers use the GPUs. With `disaggregated`, each has its own. With
+    `colocated`, they take turns on the same GPUs, and engines sleep during training. `auto` is
+    `colocated` if `engines` is null, an engine fits on one GPU, and `raft.overlap` is off."""
     policy_swap: Literal["auto", "merge", "lora"] = "auto"
-    """How engines load an adapter. `merge` merges it into the base, and `lora` applies it unmerged,
-    at some cost for each token. `auto` is `lora` on GPUs and `merge` on CPUs. A merge that would
-    lose more than a tenth of the update is replaced by `lora` on GPUs and by float32 on CPUs."""
+    """How engines load an adapter. `merge` merges it into the base model. `lora` applies it
+    unmerged, which makes each token somewhat slower. `auto` is `lora` on GPUs and `merge` on CPUs.
+    If merging would lose more than a tenth of the update, GPUs use `lora` and CPUs use float32
+    instead."""
     max_num_seqs: int | None = Field(None, ge=1)
-    """Answers that one engine generates at once. None is what vLLM itself takes for its GPU, 256 or
-    1,024 by its memory; on CPUs, and for `serve`, it is 64."""
+    """Maximum number of completions that one engine generates at a time. If null, it is vLLM's
+    default for the GPU (256 or 1,024, depending on its memory), or 64 on CPUs and for `serve`."""
     max_model_len: int = Field(2048, ge=16)
-    """Most tokens of prompt and answer together; `serve` takes the model's own length where this
-    is not set."""
+    """Maximum number of tokens in the prompt and completion together. If you do not set it, `serve`
+    uses the model's context length."""
     kv_cache_gb: float | None = Field(None, gt=0)
-    """KV cache on each GPU of an engine, where None leaves it to vLLM, or of an engine on a CPU,
-    where None is 1 GB."""
+    """Size of the KV cache in GB, per GPU of an engine or per CPU engine. If null, vLLM chooses it
+    on GPUs, and it is 1 GB on CPUs."""
     dtype: Literal["bfloat16", "float16", "float32"] = "bfloat16"
+    """Data type of the model in the engines."""
     temperature: float = Field(0.7, ge=0)
+    """Sampling temperature."""
     top_p: float = Field(1.0, gt=0, le=1)
+    """Sample from the most likely tokens whose probabilities add up to this value. 1 disables
+    it."""
     top_k: int = Field(0, ge=0)
-    """Draw from so many of the likeliest tokens; 0 for all."""
+    """Sample from this many of the most likely tokens. 0 disables it."""
     max_tokens: int = Field(1024, ge=1)
-    """Most tokens of an answer."""
+    """Maximum number of tokens in a completion."""
     thinking_tokens: int | None = Field(None, ge=0)
-    """Most tokens of a model's reasoning, which is then closed, so that the answer has all of
-    `max_tokens`; None counts both in `max_tokens`."""
+    """Maximum number of reasoning tokens. At this limit the reasoning is closed, and the text after
+    it can still use all of `max_tokens`. If null, reasoning counts toward `max_tokens`."""
     stop_at_fence: bool = True
-    """End an answer when its first code block closes, which spares the prose that small models
-    add."""
+    """Stop a completion at the end of its first code block. This avoids generating the explanations
+    that small models add."""
     logprobs: bool = False
-    """Keep the tokens of each answer with their log-probabilities, at some cost; RAFT then trains
-    on those tokens instead of tokenizing the text again."""
+    """Store the token ids and log-probabilities of each completion, at some extra cost. RAFT then
+    trains on those tokens instead of tokenizing the text again."""
     start_timeout_s: float = Field(600, gt=0)
-    """Seconds that an engine may take to start, once its node has the base."""
+    """Seconds that an engine may take to start, after the base model is on its node."""
     max_restarts: int = Field(3, ge=0)
-    """How often an engine that died is restarted."""
+    """Maximum number of restarts of an engine that crashed."""
     check_policy: bool = True
     """After loading a policy, compare the engine's log-probabilities on a short fixed text with the
-    trainer's, and stop if the policy has no effect or the wrong effect."""
+    trainer's. Stop if the policy has no effect or the wrong effect."""
     upcast_on_cpu: bool = True
-    """Compute in float32 on a CPU without bfloat16 instructions, which is faster. vLLM needs false
-    there for linear attention and for gpt-oss."""
+    """Compute in float32 on CPUs without bfloat16 instructions, which is faster. On those CPUs,
+    vLLM needs false for linear attention models and for gpt-oss."""
 
 
 class Sampling(BaseModel):

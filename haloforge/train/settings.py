@@ -36,73 +36,87 @@ NEEDS_OF_4BIT = (
 
 
 class LoraSettings(Section):
-    """The shape of a new adapter (LoRA, Hu et al. 2021); one that is trained on keeps its own."""
+    """The shape of a new LoRA adapter (Hu et al. 2021). An existing adapter keeps its shape."""
 
     rank: int = Field(16, ge=1)
+    """LoRA rank of a new adapter. If training continues from an adapter, that adapter keeps its
+    shape."""
     alpha: float = Field(32, gt=0)
+    """LoRA scaling parameter. The update is scaled by `alpha / rank`."""
     dropout: float = Field(0.05, ge=0, lt=1)
+    """Dropout probability of the LoRA layers."""
     target_modules: Annotated[list[str], Field(min_length=1)] | Literal["all-linear"] = "all-linear"
-    """Layers to adapt, by name. `all-linear` is the linear layers of the language model; in a
-    mixture of experts, only those of its attention."""
+    """Names of the modules to adapt. `all-linear` means all linear layers of the language model, or
+    only the attention layers in a mixture-of-experts model."""
 
 
 class TrainSettings(Section):
-    """The training loop."""
+    """The training loop, for both SFT and RAFT."""
 
     epochs: float = Field(3, gt=0, allow_inf_nan=False)
-    """Passes over the data."""
+    """Number of training epochs."""
     batch_size: int | None = Field(None, ge=1)
-    """Examples per optimizer step, over all workers; None is 8, and up to 8 for each GPU where that
-    leaves 200 steps."""
+    """Number of examples per optimizer step, across all workers. If null, it is 8, and grows to at
+    most 8 per GPU as long as the training still has 200 steps."""
     micro_batch_size: int | None = Field(None, ge=1)
-    """Packed sequences at once on each worker; None takes as many as fit in
+    """Number of packed sequences in a micro-batch on each worker. If null, it is as many as fit in
     `micro_batch_tokens`."""
     micro_batch_tokens: int | None = Field(None, ge=1)
-    """Maximum tokens in a micro-batch. None is 4,096 to 16,384 on a GPU, depending on its memory,
-    and 1,024 on a CPU, where more are slower."""
+    """Maximum number of tokens in a micro-batch. If null, it is 4,096 to 16,384 on a GPU, depending
+    on its memory, and 1,024 on a CPU, where larger micro-batches are slower."""
     learning_rate: float = Field(2e-4, gt=0, allow_inf_nan=False)
+    """Peak learning rate. RAFT uses it only if you set it (see `raft.learning_rate`)."""
     schedule: Literal["cosine", "linear", "constant"] = "cosine"
+    """Learning-rate schedule after the warm-up."""
     warmup_ratio: float = Field(0.03, ge=0, le=1)
-    """Share of the steps."""
+    """Fraction of the steps used for learning-rate warm-up."""
     max_length: int = Field(2048, ge=2)
-    """Tokens of an example, prompt and answer together."""
+    """Maximum number of tokens in a training example, prompt and completion together. Longer
+    examples are truncated."""
     thoughts: bool = True
-    """Train on the reasoning in answers; False trains on what follows it alone."""
+    """Train on the reasoning in completions. If false, train only on the text after it."""
     weight_decay: float = Field(0.0, ge=0)
+    """Weight decay of the AdamW optimizer."""
     max_grad_norm: float = Field(1.0, gt=0)
+    """Maximum gradient norm, for gradient clipping."""
     dtype: Literal["bf16", "fp32"] = "bf16"
-    """A CPU without instructions for bf16 computes in fp32."""
+    """Data type for training. CPUs without bf16 instructions use fp32."""
     zero_stage: Literal[0, 1, 2, 3] = 0
-    """DeepSpeed's ZeRO (Rajbhandari et al. 2020): what workers share out among them."""
+    """DeepSpeed ZeRO stage (Rajbhandari et al. 2020). Stage 1 shards the optimizer state across
+    workers, 2 also the gradients, and 3 also the weights. 0 shards nothing."""
     cpu_offload: bool = False
-    """Keep the optimizer, and at stage 3 the weights, in the host's memory."""
+    """Offload the optimizer state to CPU memory, and with ZeRO 3 also the weights. Requires
+    `zero_stage` 1, 2 or 3."""
     gradient_checkpointing: bool | None = None
-    """Compute activations twice instead of keeping them; None does so on a GPU that has too little
-    memory to keep them."""
+    """Recompute activations in the backward pass to save memory. If null, it is enabled on GPUs
+    that have too little memory to keep them."""
     load_in_4bit: bool = False
-    """Freeze the base in four bits (QLoRA)."""
+    """Load the frozen base model in 4 bits (QLoRA). Requires a GPU and bitsandbytes."""
     deepspeed: str | None = None
-    """A DeepSpeed JSON of your own; what it sets is taken from it, and refused where it was set
-    otherwise here."""
+    """Path to a custom DeepSpeed JSON file. Its values are used for the matching settings. A value
+    that conflicts with one that you set here is an error."""
     workers: int | None = Field(None, ge=1)
-    """None for as many as there are GPUs, or as the CPUs allow. With ZeRO 3 it is at most the GPUs
-    of one node, if a node has several."""
+    """Number of training workers. If null, it is one per GPU, or as many as the CPUs allow. With
+    ZeRO 3, that default is at most the number of GPUs in one node, if a node has several."""
     eval_steps: int | None = Field(None, ge=1)
-    """Steps between two validations; None for each epoch."""
+    """Number of steps between validations. If null, validation runs after each epoch."""
     patience: int | None = Field(None, ge=1)
-    """Stop after so many validations without a better one, and keep the best weights."""
+    """Stop after this many validations without improvement, and keep the best weights. If null,
+    training does not stop early."""
     save_steps: int = Field(100, ge=1)
-    """Steps between two checkpoints; one is also written at each best validation."""
+    """Number of steps between checkpoints. A checkpoint is also saved at each new best validation
+    loss."""
     save_total_limit: int = Field(2, ge=1)
-    """Checkpoints to keep beside the best, until the run has ended."""
+    """Number of checkpoints to keep until the run ends, in addition to the best one."""
     checkpoints: str | None = None
-    """A folder that all nodes share, or an address such as s3://bucket/folder; None is beside the
-    output."""
+    """Location of checkpoints: a folder that all nodes share, or an address such as
+    `s3://bucket/folder`. If null, they are saved next to the output."""
     max_restarts: int = Field(3, ge=0)
-    """How often workers that died are restarted from the last checkpoint."""
+    """Maximum number of restarts from the last checkpoint after a worker crashes."""
     seed: int = Field(0, ge=0)
+    """Random seed for training. The default is the top-level `seed`."""
     use_lora: bool = True
-    """False trains all weights of the model."""
+    """Train a LoRA adapter. If false, all weights of the model are trained."""
     lora: LoraSettings = LoraSettings()
 
     def of_stage(self, epochs: float | None, learning_rate: float | None) -> "TrainSettings":

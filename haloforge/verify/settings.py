@@ -24,51 +24,65 @@ FLEET = {"actors", "min_actors", "max_actors", "resource"}
 
 
 class VerifySettings(Section):
-    """How samples are judged. A problem's own `limits` take the place of the run limits."""
+    """Verification of completions. A problem's `limits` override the limits for running it."""
 
     verifier: str = AUTO
-    """A toolchain's name, or `auto`: by the problem's language, then by the fence's tag. Or a
-    custom verifier (own.py): `path.py:Class`, an entry point, `cmd:./check.sh {file}`."""
+    """Toolchain that compiles and runs the programs, such as `gcc` or `python`. `auto` chooses it
+    by the problem's language, or else by the language tag of the code block. For a custom verifier,
+    give `path.py:Class`, an entry point, or a command such as `cmd:./check.sh {file}`."""
     python: str | None = None
-    """An interpreter or an environment's folder, whose packages Python answers may import; None is
-    the system's, with numpy and sortedcontainers."""
+    """Python interpreter or environment folder whose packages the programs may import. If null, the
+    system's Python is used, with numpy and sortedcontainers."""
     path: str | None = None
-    """Folders with compilers, separated as in PATH, which take precedence over the system's."""
+    """Folders to search for compilers before the system's folders, separated as in PATH."""
     actors: int | None = Field(None, gt=0)
-    """A fixed number of verifier actors; None scales it with the work, between the next two."""
+    """Fixed number of verifier actors. If null, the number scales with the load between
+    `min_actors` and `max_actors`."""
     min_actors: int | None = Field(None, gt=0)
-    """None is 1."""
+    """Minimum number of verifier actors. If null, it is 1."""
     max_actors: int | None = Field(None, gt=0)
-    """None is one per CPU of the nodes that they may use, less two for each GPU there, but at least
-    half as many as CPUs."""
+    """Maximum number of verifier actors. If null, it is the number of CPUs on the nodes that they
+    may use, minus two for each GPU on those nodes, but at least half of the CPUs."""
     resource: str | None = None
-    """A custom Ray resource: verifiers run only on nodes started with
-    `ray start --resources='{"NAME": 1}'`."""
+    """Custom Ray resource for verifiers. If set, they run only on nodes started with `ray start
+    --resources='{"NAME": 1}'`."""
     compile_wall_s: float = Field(10, gt=0)
+    """Time limit for a compilation, in seconds of CPU time. The wall-clock limit is three times as
+    long."""
     compile_memory_mb: int = Field(2048, gt=0)
-    """Of all processes of a compilation together."""
+    """Memory limit for all processes of a compilation together, in MB."""
     run_wall_s: float = Field(5, gt=0)
+    """Wall-clock time limit for one run of a program, in seconds. A problem's `limits` override
+    this and the other limits for running a program."""
     run_cpu_s: float | None = Field(None, gt=0)
-    """CPU time of all its threads together; None limits only the wall time."""
+    """CPU time limit for one run of a program, in seconds, summed over its threads. If null, only
+    wall-clock time is limited."""
     run_memory_mb: int = Field(512, gt=0)
+    """Memory limit for one run of a program, in MB."""
     processes: int = Field(32, gt=0)
-    """Threads of a run; threads and processes of a compilation."""
+    """Maximum number of threads in a running program, and of threads and processes in a
+    compilation."""
     output_kb: int = Field(1024, gt=0)
-    """How much a program may print in one run."""
+    """Maximum output of one run of a program, in KB."""
     file_mb: int = Field(64, gt=0)
-    """Size of the sandbox's tmpfs, its only writable place, and of the largest file in it."""
+    """Size in MB of the sandbox's tmpfs, its only writable location. This is also the maximum size
+    of a file."""
     files: int | None = Field(None, gt=0)
-    """Files and folders in it; None is 256 for each MiB."""
+    """Maximum number of files and folders in the sandbox's tmpfs. If null, it is 256 for each MB of
+    `file_mb`."""
     cache: bool = True
-    """Reuse judgements of the same program, tests and limits, stored on this machine's disk."""
+    """Cache verdicts on this machine's disk, and reuse them for the same program, tests and
+    limits."""
     raw: bool = False
-    """Also judge each completion as it is, with nothing extracted: `raw_outcome`."""
+    """Also verify each completion as it is, without extracting the code from it. The result is
+    stored as `raw_outcome`."""
     unsafe_no_sandbox: bool = False
-    """Run model-written code with resource limits alone: it can read and write what you can."""
+    """Run generated code without a sandbox, with only resource limits. The code can then read and
+    write everything that you can."""
     languages: tuple[LanguageFile, ...] = ()
     """YAML files that add a language, or add compiler flags or a linter to a known one."""
     environment: str | None = None
-    """The name of the libraries that programs may use, from `halo-forge env prepare`."""
+    """Name of an environment from `halo-forge env prepare`. Programs may use its libraries."""
 
     _snapshot: str | None = PrivateAttr(None)
 
@@ -103,9 +117,10 @@ class VerifySettings(Section):
         if name in toolchains or find_own(name):
             return name
         names = [*toolchains, *installed()]
-        nearest = get_close_matches(name, names, 1, cutoff=0)[0]
+        near = ["gcc"] if name in ("g++", "c++") else get_close_matches(name, names, 1)
+        hint = f"; did you mean '{near[0]}'?" if near else "."
         raise InputError(
-            f"unknown verifier '{name}'; did you mean '{nearest}'? Known: {', '.join(names)}, "
+            f"unknown verifier '{name}'{hint} Known: {', '.join(names)}, "
             "path.py:Class, 'cmd:COMMAND {file}'"
         )
 
