@@ -12,6 +12,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
+from haloforge.console.names import plural
 from haloforge.console.progress import Report
 from haloforge.data.sidecar import lineage, write_sidecar
 from haloforge.data.written import Rewriting, made_of_rows, moved_rows, rewriting, write_rows
@@ -109,8 +110,9 @@ def split(
         chosen = target == number
         if not chosen.any():
             raise InputError(
-                f"{source}: part '{name}' would be empty: rows that stay together leave "
-                f"{len(np.unique(same))} to share out; give it a greater share, or fewer --parts"
+                f"{source}: part '{name}' would be empty: related rows stay together, which leaves "
+                f"only {plural(len(np.unique(same)), 'group')} to split. Give the part a larger "
+                "fraction, or use fewer --parts"
             )
         counts = np.bincount(keys["difficulty"][chosen], minlength=len(names)).tolist()
         difficulties = Counter(dict(zip(names, counts, strict=True)))

@@ -62,11 +62,12 @@ def check_packages(requirements: Sequence[str] | None = None) -> Finding:
         else:
             right += 1
     versions = [f"{name} {at}" for name, at in installed_versions().items() if name != "haloforge"]
-    parts = [f"{right} are there as required: {', '.join(versions)}, ..."]
+    examples = f": {', '.join(versions)}, ..." if versions else ""
+    parts = [f"{right} installed as required{examples}"]
     if missing:
-        parts.append(f"missing: {', '.join(missing)}")
+        parts.append(f"missing: {', '.join(dict.fromkeys(missing))}")
     if wrong:
-        parts.append(f"another version: {', '.join(wrong)}")
+        parts.append(f"another version: {', '.join(dict.fromkeys(wrong))}")
     if ENGINES[extra] in missing:
         parts.append("without vLLM transformers generates, more slowly")
     found, advice = "; ".join(parts), f"halo-forge setup --stack {extra}"

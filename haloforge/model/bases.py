@@ -66,7 +66,7 @@ def default_base(num_gpus: float) -> tuple[str, str]:
     choose = "choose another with --model (a Hugging Face id or a local folder)"
     if num_gpus > 0:
         name = "Qwen/Qwen2.5-Coder-7B-Instruct"
-        return name, f"Base model {name}, the default where Ray sees a GPU; {choose}."
+        return name, f"Base model {name}, the default when Ray sees a GPU; {choose}."
     return BUNDLED, f"Base model {BUNDLED}, the default without a GPU; {choose}."
 
 
@@ -142,7 +142,7 @@ def _from_hub(name: str) -> Base:
             fetch(allow_patterns=older, ignore_patterns=_OTHER_FORMS)
     except GatedRepoError as error:
         raise ResourceError(
-            f"model '{name}' is given to those who were granted access: ask for access at "
+            f"model '{name}' is gated: request access at "
             f"https://huggingface.co/{model}, and set HF_TOKEN to a token of that account"
         ) from error
     except (HTTPError, HFValidationError, OSError) as error:

@@ -160,6 +160,6 @@ def _no_seat(
         for node, alike in groupby(nodes)
     )
     return (
-        f"{kind} {number + 1} of {count} books {gpus:g} GPUs and {cpus:g} CPUs, which no node has "
+        f"{kind} {number + 1} of {count} needs {gpus:g} GPUs and {cpus:g} CPUs, which no node has "
         f"left (nodes: {shapes or 'none'}): {advice}"
     )

@@ -21,7 +21,7 @@ def plan_text(found: Plan, settings: Settings) -> str:
         f"{shape.name}: {shape.parameters:,} parameters, {shape.size.trained:,} of "
         f"{shape.size.parameters:,} train (form: {shape.source})",
         "",
-        "Where (Ray may spread it otherwise):",
+        "Placement (Ray may distribute it differently):",
         *_where(found),
     ]
     if found.teacher is not None:
@@ -52,7 +52,7 @@ def plan_text(found: Plan, settings: Settings) -> str:
     largest = max(found.disks, key=lambda items: sum(items.values()))
     lines += _items("Disk, all on one", largest, settings.plan.disk_gb)
     lines += ["", *_hours(found)]
-    lines += ["", "Sizes are estimates, but for weights, KV cache, gradients and optimizer states."]
+    lines += ["", "Sizes are estimates, except weights, KV cache, gradients and optimizer states."]
     lines += ["", *([f"Does not fit: {misfit}" for misfit in found.misfits] or ["Fits."])]
     return "\n".join(lines)
 
@@ -105,12 +105,12 @@ def _hours(found: Plan) -> list[str]:
         "trainer_tokens_per_s": (rates.trainer, "a trainer trains on {:,.0f} tokens/s"),
         "programs_per_s": (rates.programs, "a CPU judges {:g} programs/s"),
     }
-    facts = [f"an answer has {rates.answer_tokens:.0f} tokens"]
+    facts = [f"a completion has {rates.answer_tokens:.0f} tokens"]
     facts += [text.format(rate) for rate, text in given.values() if rate]
     if rates.kept is not None:
         facts.append(f"{rates.kept:.0%} of the samples are trained on")
     source = f" (from {rates.source})" if rates.source else ""
-    lines = [f"Work, at most, where {', '.join(facts)}{source}:"]
+    lines = [f"Maximum work, assuming that {', '.join(facts)}{source}:"]
     lines += [f"  {_stage(stage)}" for stage in found.stages]
     if any(stage.hours is not None for stage in found.stages):
         total = sum(stage.times * (stage.hours or 0) for stage in found.stages)

@@ -187,8 +187,8 @@ class _Run(Opened):
         )
         if selection.repairs:
             self.session.report.detail(
-                f"raft cycle {cycle}: of {selection.repairs} repairs of failed answers "
-                f"{selection.repaired} succeed, {selection.kept_repairs} are kept"
+                f"raft cycle {cycle}: {selection.repaired} of {selection.repairs} repairs "
+                f"succeed, {selection.kept_repairs} are kept"
             )
         if selection.earlier.unreadable:
             self.session.report.say(
@@ -248,8 +248,8 @@ class _Run(Opened):
         most, length = self.sampling.most_tokens, self.training.max_length
         if most >= length and (cycle == 1 or not short):
             lines.append(
-                f"answers may have {most:,} tokens, and training cuts them, with their prompts, at "
-                f"train.max_length={length:,}: raise that"
+                f"completions may have {most:,} tokens, but training truncates prompt and "
+                f"completion at train.max_length={length:,}; raise that setting"
             )
         return lines
 
@@ -310,7 +310,7 @@ class _Run(Opened):
         state = before.samples / OPTIMIZER
         if before.number and not state.is_dir():
             self.session.report.warn(
-                f"raft cycle {cycle}: warning: {state} was deleted, so the optimizer begins anew"
+                f"raft cycle {cycle}: warning: {state} was deleted, so the optimizer is reset"
             )
         return state if state.is_dir() else None, self.samples(cycle) / OPTIMIZER
 

@@ -93,9 +93,9 @@ def plan(
     chosen = [each for each, rate in zip(problems, rates, strict=True) if low <= rate <= high]
     if not chosen and not settings.problems_per_cycle:
         raise HaloforgeError(
-            f"raft cycle {cycle}: the curriculum leaves no problem to sample: {easy} rest as too "
-            f"easy, {hard} as too hard; name another --output and widen raft.curriculum_bounds, "
-            "lower raft.curriculum_rest, or bring other problems"
+            f"raft cycle {cycle}: the curriculum leaves no problem to sample: {easy} skipped as "
+            f"too easy, {hard} as too hard. Use another --output and widen raft.curriculum_bounds, "
+            "lower raft.curriculum_rest, or use other problems"
         )
     return Plan(chosen, measured, len(problems) - measured, easy, hard)
 

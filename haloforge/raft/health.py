@@ -115,29 +115,29 @@ def warnings(cycles: Sequence[Health]) -> list[str]:
     then, now = first.answer_entropy, last.answer_entropy
     if then is not None and now is not None and now < ENTROPY_FALL * then:
         lines.append(
-            f"the answers to a problem grow alike: their entropy is {now:.2f}, was {then:.2f} in "
-            "the first cycle; raise raft.temperature, or train less"
+            f"completions are losing diversity: their entropy per problem is {now:.2f}, down from "
+            f"{then:.2f} in the first cycle; raise raft.temperature, or train less"
         )
     nats, left = first.nats_per_token, last.nats_per_token
     if nats is not None and left is not None and left < CERTAIN * nats:
         lines.append(
-            f"the policy grows certain: {left:.3f} nats a token, {nats:.3f} in the first cycle; "
-            "raise raft.temperature, or train less"
+            f"the policy's entropy is falling: {left:.3f} nats per token, down from {nats:.3f} in "
+            "the first cycle; raise raft.temperature, or train less"
         )
     if last.duplicates > max(DUPLICATES, RISE * first.duplicates):
         lines.append(
-            f"{last.duplicates:.0%} of the answers repeat another, {first.duplicates:.0%} did in "
-            "the first cycle; raise raft.temperature, or train less"
+            f"{last.duplicates:.0%} of the completions are duplicates, up from "
+            f"{first.duplicates:.0%} in the first cycle; raise raft.temperature, or train less"
         )
     if last.trivial > max(TRIVIAL, RISE * first.trivial):
         lines.append(
-            f"{last.trivial:.0%} of the answers can pass no test, {first.trivial:.0%} in the first "
-            "cycle; raise raft.reward_threshold, or give the problems tests"
+            f"{last.trivial:.0%} of the completions are trivial, up from {first.trivial:.0%} in "
+            "the first cycle; raise raft.reward_threshold, or give the problems tests"
         )
     shortest, longest = (factor * first.mean_tokens for factor in TOKENS)
     if longest and not shortest <= last.mean_tokens <= longest:
         lines.append(
-            f"answers are {last.mean_tokens:.0f} tokens long, were {first.mean_tokens:.0f} in the "
-            "first cycle; look at what they say"
+            f"completions average {last.mean_tokens:.0f} tokens, compared with "
+            f"{first.mean_tokens:.0f} in the first cycle; inspect them with `halo-forge samples`"
         )
     return lines

@@ -24,8 +24,8 @@ class HeldOut:
         self.scores: list[Score] = []
         if self._chosen.eval_prompts is None:
             session.report.say(
-                "raft: cycles are not scored on problems that are not trained on: no "
-                "raft.eval_prompts (--eval-prompts FILE)"
+                "raft: no validation set; give --eval-prompts FILE (raft.eval_prompts) to evaluate "
+                "each cycle"
             )
 
     def score(self, policy: Policy | None, cycle: int) -> None:
@@ -91,9 +91,9 @@ class HeldOut:
             return False
         best = self.best.cycle
         self._session.report.say(
-            f"raft: stops after cycle {cycle}: none was surely better than "
+            f"raft: stops after cycle {cycle}: no statistically significant gain over "
             f"{f'cycle {gain}' if gain else 'the start'} (raft.patience={patience}); the best is "
-            f"{f'cycle {best}, which `best` leads to' if best else 'the start'}"
+            f"{f'cycle {best}, which `best` links to' if best else 'the start'}"
         )
         return True
 

@@ -93,9 +93,9 @@ class Opened(Rollouts):
             session.report.say(f"raft: {excluded} problems left out, as {chosen.exclude} says")
         if exposed := sum(problem.judge == "program" for problem in problems):
             session.report.say(
-                f"raft: {exposed} problems have judge 'program', where an answer shares a process "
-                "with its tests and can redefine what they assert with: rewards may be earned "
-                "unsolved"
+                f"raft: {exposed} problems have judge 'program', which runs a program in the same "
+                "process as its tests. The program can redefine their assertions, and so earn a "
+                "reward without solving the problem"
             )
         run_id = open_run(output, identity, fresh, {"weights": policy.digest})
         if corrupt := difficulty.repair_rates(output):

@@ -61,8 +61,8 @@ class Rollouts:
         answers = self.samples_in_cycle
         budget = f", or raft.budget={rules.budget}" if rules.budget else ""
         return (
-            f"raft: a cycle generates at most {answers * longest:,} tokens ({answers:,} answers of "
-            f"{longest:,}){budget}"
+            f"raft: a cycle generates at most {answers * longest:,} tokens ({answers:,} "
+            f"completions of {longest:,} tokens){budget}"
         )
 
     def plan(self, cycle: int) -> Plan:
@@ -73,8 +73,8 @@ class Rollouts:
         if self.rules.curriculum != "none":
             self.session.report.detail(
                 f"raft cycle {cycle}: {len(chosen.problems)} problems to sample; {chosen.measured} "
-                f"measured before, {chosen.unmeasured} not; {chosen.resting_too_easy} rest as too "
-                f"easy, {chosen.resting_too_hard} as too hard"
+                f"measured before, {chosen.unmeasured} not; {chosen.resting_too_easy} skipped as "
+                f"too easy, {chosen.resting_too_hard} as too hard"
             )
         return chosen
 
@@ -107,13 +107,13 @@ class Rollouts:
         if rules.adaptive:
             drawn = sizes(folder, len(problems), rules)
             parts = ", ".join("{samples} to {problems:,} problems".format(**each) for each in drawn)
-            self.session.report.detail(f"{title}: {len(drawn)} rounds of answers: {parts}")
+            self.session.report.detail(f"{title}: {len(drawn)} sampling rounds: {parts}")
         if rules.adaptive or rules.attempts > 1:  # or the last draw's passes would stand for all
             tokens = sum(map(generated_tokens, (folder, *later_attempts(folder))))
-            self.session.report.result(f"{tokens:,} tokens drawn")
+            self.session.report.result(f"{tokens:,} tokens generated")
         if left_of(budget, folder).used_up:
             self.session.report.say(
-                f"{title}: raft.budget={budget} is used up; it trains on what is there"
+                f"{title}: raft.budget={budget} is used up; training on the samples so far"
                 + (", and may lack repairs" if rules.attempts > 1 else "")
             )
 

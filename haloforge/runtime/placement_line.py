@@ -14,7 +14,7 @@ def placement_line(place: Placement, max_num_seqs: int, verifiers: int, rows: in
     verb = "take turns on" if place.engines_sleep else "divide"
     how = f"and {plural(place.trainers, 'trainer')} {verb}" if place.gpus_per_trainer else "on"
     line = (
-        f"placement: {engines} for {max_num_seqs:,} answers at once, {how} "
+        f"placement: {engines} for {max_num_seqs:,} completions at once, {how} "
         f"{plural(int(total['GPU']), 'GPU')}; up to "
         f"{plural(verifiers, 'verifier')} on {total['CPU']:g} CPUs"
     )
@@ -24,7 +24,7 @@ def placement_line(place: Placement, max_num_seqs: int, verifiers: int, rows: in
     if rows is None:
         return (
             f"{line}; training steps of up to {ROWS_OF_GPU * place.trainers} rows, which fill "
-            f"the GPUs, or of fewer where that would leave less than {ENOUGH_STEPS} steps"
+            f"the GPUs, or fewer if that would leave fewer than {ENOUGH_STEPS} steps"
         )
     idle = sharing - place.trainers
     wait = f" ({idle} of them wait while it trains)" if idle else ""

@@ -55,8 +55,8 @@ def repair_and_judge(session: Session, draw: Draw, attempts: int) -> None:
             )
             if too_long:
                 session.report.say(
-                    f"{name}: {too_long} failed answers are left out: to show them, a prompt would "
-                    "exceed rollout.max_model_len or train.max_length"
+                    f"{name}: {too_long} failed completions are not repaired: their repair prompts "
+                    "would exceed rollout.max_model_len or train.max_length"
                 )
             write_repairs(current, repairs)
         if not repairs:
@@ -79,5 +79,5 @@ def _stored(session: Session, folder: Path, attempt: int, name: str) -> list[Rep
             raise
         for each in reversed(later_attempts(folder)[attempt - 2 :]):  # a kill leaves no gap
             archive(each)
-        session.report.say(f"{name}: {error}; the attempt is archived, and made anew")
+        session.report.say(f"{name}: {error}; the attempt is archived and repeated")
         return None

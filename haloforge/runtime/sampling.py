@@ -99,7 +99,7 @@ def draw_and_judge(session: Session, draw: Draw) -> bool:
     if not tested:
         session.report.detail(f"{title}: {UNTESTED}")
     for manifest in archive_corrupt(folder):
-        session.report.say(f"{title}: {manifest} cannot be read; its samples are made anew")
+        session.report.say(f"{title}: {manifest} cannot be read; its samples are regenerated")
     if lost := lost_ids(folder):
         rows = (row.sample for row in read_judged(folder))
         theirs = {row["problem_id"] for row in rows if row["sample_id"] in lost}
@@ -118,7 +118,7 @@ def draw_and_judge(session: Session, draw: Draw) -> bool:
         how_many, why = "all", ""
         if done.count < len(requests):
             how_many, why = f"{done.count} of", ", and the budget is used up"
-        session.report.detail(f"{title}: {how_many} {len(requests)} samples are there already{why}")
+        session.report.detail(f"{title}: {how_many} {len(requests)} samples already exist{why}")
         session.report.reused()
         compact(folder)  # an earlier attempt may have been killed before it
         return done.count < len(requests)
@@ -288,8 +288,8 @@ def _prompts(session: Session, draw: Draw, problems: Sequence[Problem]) -> list[
     if sizes and max(sizes) + most > limit:
         longest = problems[sizes.index(max(sizes))].problem_id
         raise InputError(
-            f"problem '{longest}': the longest prompt, {max(sizes)} tokens, and {most} to answer "
-            f"exceed rollout.max_model_len={limit}; raise it and train.max_length, or lower "
+            f"problem '{longest}': the longest prompt, {max(sizes)} tokens, and {most} completion "
+            f"tokens exceed rollout.max_model_len={limit}; raise it and train.max_length, or lower "
             "rollout.max_tokens"
         )
     return prompts

@@ -125,7 +125,7 @@ def update_policy(
             session.ran_out_of_memory = True
             session.report.warn(
                 f"{title}: warning: a GPU ran out of memory, although the estimate fit; training "
-                "resumes with the settings that need the least"
+                "resumes with the settings that need the least memory"
             )
             result = train_with(settings)
     if cycle and (cut := result.cut_rows + result.dropped_rows):

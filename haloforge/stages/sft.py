@@ -47,7 +47,7 @@ def sft(session: Session, policy: Policy, output: Path, fresh: bool = False) -> 
     save_settings(settings, output)
     target = output / FINAL
     if is_trained(target):
-        session.report.say(f"sft: {target} is there already")
+        session.report.say(f"sft: {target} already exists")
         session.report.reused()
         return resolve_policy(str(target))
     session.check_memory(policy, "trainers")

@@ -134,7 +134,7 @@ def encode_rows(
     dropped = total - len(examples)
     if not len(examples):
         raise InputError(
-            f"nothing to {purpose} on: {total} rows, {dropped} of them dropped, as no answer "
+            f"nothing to {purpose} on: {total} rows, {dropped} of them dropped, as no completion "
             f"token fits train.max_length={max_length}"
         )
     return examples, dropped

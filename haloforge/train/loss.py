@@ -67,8 +67,8 @@ def _checked(mean: float, std: float) -> dict[str, float]:
     if not (_MIN_MEAN <= mean <= _MAX_MEAN and std <= _MAX_STD):
         raise InfraError(
             f"the trainer gives the sampled tokens {mean:.3f} times the engines' probability, "
-            f"with a standard deviation of {std:.3f}: the engines had another policy, or drew "
-            "otherwise, so nothing was trained"
+            f"with a standard deviation of {std:.3f}: the engines had another policy, or sampled "
+            "differently, so nothing was trained"
         )
     return {"mean": mean, "std": std}
 

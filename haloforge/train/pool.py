@@ -216,7 +216,7 @@ def _unwrapped(error: Exception) -> Exception:
     if isinstance(error, ray.train.TrainingFailedError) and "startup timed out" in str(error):
         return ResourceError(
             f"the training workers found no free place for {START_ATTEMPTS} minutes: "
-            "lower train.workers, or free CPUs or GPUs that others have booked"
+            "lower train.workers, or free CPUs or GPUs that other jobs have reserved"
         )
     if isinstance(error, ray.train.ControllerError):
         error = error.controller_failure

@@ -28,10 +28,10 @@ KINDS = {
     "nothing": "no run",
 }
 _MOST_FAULTS, _NAME_CHARS = 50, 200
-_SECTIONS = {"sft": "SFT", "raft": "RAFT", "benchmark": "the benchmark"}
+_SECTIONS = {"sft": "SFT", "raft": "RAFT", "benchmark": "benchmark"}
 _SHARES = {
-    "no_code": "no code in the answer",
-    "cut_off": "cut off at the token limit",
+    "no_code": "no code in the completion",
+    "cut_off": "truncated at the token limit",
     "timed_out": "timed out",
     "trivial": "trivial: does nothing, cannot print, or does not read its input",
 }
@@ -40,16 +40,16 @@ _SHARES = {
 def what_was_run(run: Run) -> list[tuple[str, str]]:
     """Names and values, in the order of the page."""
     facts = [
-        ("what", KINDS[run.kind]),
+        ("run type", KINDS[run.kind]),
         ("model", _model(run)),
         *_data(run),
         ("sampling", _sampling(run)),
-        ("judged in sandbox tier", _counted(run, "tiers")),
+        ("sandbox tier", _counted(run, "tiers")),
         ("toolchains", _counted(run, "toolchains")),
         ("hardware", _hardware(run.hardware)),
         ("versions", ", ".join(f"{name} {text}" for name, text in run.versions.items())),
     ]
-    return [(name, visible(text) or "not on record") for name, text in facts if text is not None]
+    return [(name, visible(text) or "not recorded") for name, text in facts if text is not None]
 
 
 def _model(run: Run) -> str:
@@ -70,11 +70,10 @@ def _data(run: Run) -> Iterator[tuple[str, str]]:
             parts.append(f"difficulty {', '.join(map(str, settings['difficulty']))}")
         if settings.get("limit"):
             parts.append(f"limit {settings['limit']}")
-        yield f"data of {_SECTIONS[section]}", ", ".join([*parts, *_sizes(run, section)])
+        yield f"{_SECTIONS[section]} data", ", ".join([*parts, *_sizes(run, section)])
     if "raft" in sections:
         held_out = mapping(run.settings.get("raft")).get("eval_prompts")
-        none = "none: cycles are not scored on problems that are not trained on"
-        yield "held-out problems of RAFT", str(held_out or none)
+        yield "RAFT validation set", str(held_out or "none, so cycles are not evaluated")
 
 
 def _sizes(run: Run, section: str) -> list[str]:
@@ -100,7 +99,7 @@ def _sampling(run: Run) -> str | None:
     of_raft = mapping(run.settings.get("raft")).get("temperature") if run.cycles else None
     values = {
         "temperature": rollout.get("temperature") if of_raft is None else of_raft,
-        "tokens at most": rollout.get("max_tokens"),
+        "max tokens": rollout.get("max_tokens"),
         "seed": run.settings.get("seed"),
     }
     return ", ".join(f"{name} {value}" for name, value in values.items() if value is not None)
@@ -132,7 +131,7 @@ def settings_tables(run: Run) -> tuple[Table, Table] | None:
     changed = [[n, v, defaults.get(n, NONE)] for n, v in rows if defaults.get(n) != v]
     head = ["setting", "value", "default"]
     return (
-        Table("Settings that are not at their defaults", head, changed, words=3),
+        Table("Settings that differ from their defaults", head, changed, words=3),
         Table("All settings", head[:2], rows, words=2),
     )
 
@@ -152,16 +151,16 @@ def before_and_after(run: Run) -> list[Table]:
     if not results:
         return []
     named = {name or "model": result for name, result in results.items()}
-    caption = "Means over problems with 95% intervals, by resampling problems."
+    caption = "Means over problems with 95% confidence intervals (bootstrap over problems)."
     tables = [by_measure(caption, named)]
     with suppress(InputError):  # no problem in common
         if pairs := paired_differences(results):
-            columns: dict[str, list[str]] = {"measure": measures_of(results)}
+            columns: dict[str, list[str]] = {"metric": measures_of(results)}
             for name, pair in pairs.items():
                 title = name.replace("_minus_", " − ")  # noqa: RUF001
-                columns[title] = [_difference(pair.get(m)) for m in columns["measure"]]
-            caption = "Differences, paired by problem, in percentage points; bold and marked * "
-            caption += "where the interval leaves out 0."
+                columns[title] = [_difference(pair.get(m)) for m in columns["metric"]]
+            caption = "Differences, paired by problem, in percentage points. Bold with * "
+            caption += "means statistically significant: the interval excludes 0."
             tables.append(by_column(caption, columns, marked=True))
     return tables
 
@@ -179,14 +178,12 @@ def answers_came_to(run: Run) -> Table | None:
         return None
     shares = dict.fromkeys(share for result in results.values() for share in result.shares)
     names = [_SHARES.get(share, share) for share in shares]
-    columns = {
-        "share of the answers": [*names, "sandbox that they ran in", "infrastructure errors"]
-    }
+    columns = {"fraction of completions": [*names, "sandbox tier", "infrastructure errors"]}
     for name, result in results.items():
         tiers = ", ".join(sorted(result.sandbox_tiers)) or NONE
         values = [percent(result.shares.get(share)) for share in shares]
         columns[name or "model"] = [*values, tiers, f"{result.infra_errors:,}"]
-    return by_column("What the answers came to", columns)
+    return by_column("Completion statistics", columns)
 
 
 def times(run: Run) -> list[Table]:
@@ -194,8 +191,8 @@ def times(run: Run) -> list[Table]:
     tables = []
     if run.seconds:
         rows = [[visible(name), duration(value)] for name, value in run.seconds.items()]
-        rows.append(["together", duration(sum(run.seconds.values()))])
-        tables.append(Table("Wall time by stage, over all attempts", ["stage", "took"], rows))
+        rows.append(["total", duration(sum(run.seconds.values()))])
+        tables.append(Table("Wall time by stage, including resumes", ["stage", "time"], rows))
     steps = dict.fromkeys(step for cycle in run.cycles for step in cycle.seconds)
     if steps:
         columns = {"cycle": [str(cycle.number) for cycle in run.cycles]}
@@ -215,8 +212,8 @@ def failures(run: Run) -> Table | None:
         rows.append([line, ", ".join(where[:6]), f"{number:,}"])
     lost = sum(counts.outcomes[Outcome.INFRA_ERROR] for counts in counted.values())
     if unread := lost - reasons_of(counted.values()).total():
-        rows.append(["more, whose diagnostics were not read", "", f"{unread:,}"])
-    caption, head = "Infrastructure errors by diagnostics", ["diagnostics", "in", "samples"]
+        rows.append(["others (diagnostics not read)", "", f"{unread:,}"])
+    caption, head = "Infrastructure errors by diagnostics", ["diagnostics", "stage", "samples"]
     return Table(caption, head, rows, words=2) if rows else None
 
 
@@ -227,5 +224,5 @@ def problems_at_fault(run: Run) -> Table | None:
         faults |= counts.at_fault
     more = f", the first {_MOST_FAULTS} of {len(faults):,}" if len(faults) > _MOST_FAULTS else ""
     rows = [[visible(name)[:_NAME_CHARS], line] for name, line in faults.items()][:_MOST_FAULTS]
-    caption = f"Problems whose own tests are at fault{more}"
+    caption = f"Problems with broken tests{more}"
     return Table(caption, ["problem", "diagnostics"], rows, words=2) if rows else None

@@ -26,7 +26,7 @@ def loss(run: Run) -> Plot | None:
     if has_short_cycles(run):
         trainings = _with_cycles_joined(trainings)
     chart, (upper, norms, lower) = svg.canvas(svg.WIDE, 5.2, rows=3, ratios=[2.2, 1, 1])
-    labels = {"loss": "training loss", "eval_loss": "loss on held-out rows"}
+    labels = {"loss": "training loss", "eval_loss": "validation loss"}
     begin = 0
     for training in trainings:
         steps = training.steps
@@ -49,7 +49,7 @@ def loss(run: Run) -> Plot | None:
     upper.set_xlim(0.5, begin + 0.5)
     svg.styled(upper, y="nats per token")
     svg.styled(norms, y="gradient norm")
-    svg.styled(lower, x="optimizer step, of all trainings", y="learning rate")
+    svg.styled(lower, x="optimizer step (cumulative)", y="learning rate")
     lower.ticklabel_format(axis="y", style="sci", scilimits=(-2, 3))
     svg.whole_numbers(lower, range(1, begin + 1))
     if "eval_loss" not in labels:
@@ -66,15 +66,15 @@ def loss(run: Run) -> Plot | None:
         "steps": [f"{len(t.steps):,}" for t in trainings],
         "first loss": [figure(t.steps[0].loss, 3) for t in trainings],
         "last loss": [figure(t.steps[-1].loss, 3) for t in trainings],
-        "learning rate, first": [f"{max(each):.2g} at most" if each else NONE for each in rates],
-        "last": [f"{each[-1]:.2g}" if each else NONE for each in rates],
+        "peak learning rate": [f"{max(each):.2g}" if each else NONE for each in rates],
+        "last learning rate": [f"{each[-1]:.2g}" if each else NONE for each in rates],
         "trained tokens": [_count(t.facts.get("trained_tokens")) for t in trainings],
-        "took": [duration(number(t.facts.get("seconds"))) for t in trainings],
+        "time": [duration(number(t.facts.get("seconds"))) for t in trainings],
     }
     ratios = [mapping(t.facts.get("engine_ratio")) for t in trainings]
     if any(ratios):  # the trainer's probability of sampled tokens over the engines'
-        columns["over the engines'"] = [_mean_and_std(ratio) for ratio in ratios]
-    table = svg.by_column("Trainings", columns)
+        columns["trainer/engine probability ratio"] = [_mean_and_std(ratio) for ratio in ratios]
+    table = svg.by_column("Training runs", columns)
     return svg.drawn(chart, "loss", "Loss and learning rate", finding, table, wide=True)
 
 
@@ -146,30 +146,30 @@ def lengths(run: Run) -> Plot | None:
     axes.plot(range(len(means)), means, color=svg.ORANGE, marker="D", ls="--", label="mean")
     svg.room_for_bars(axes, len(counted))
     svg.named_ticks(axes, counted, 10)
-    svg.styled(axes, y="tokens of an answer")
+    svg.styled(axes, y="tokens per completion")
     svg.legend(chart, axes, 1)
     cut_off = [counts.cut_off / counts.samples for counts in counted.values()]
     finding = (
-        f"Mean length {course(means, figure, 1)} tokens; {course(cut_off)} of the "
-        "answers are cut off at the token limit. Boxes hold the middle half, whiskers 5% to 95%."
+        f"Mean length {course(means, figure, 1)} tokens; {course(cut_off)} of the completions are "
+        "truncated at the token limit. Boxes show quartiles, whiskers the 5th and 95th percentiles."
     )
     columns = {
-        "of": counted,
+        "stage": counted,
         "mean": [figure(mean, 1) for mean in means],
         **{
-            f"{q:.0%} at most": [str(each[n]) for each in quantiles]
+            f"p{100 * q:.0f}": [str(each[n]) for each in quantiles]
             for n, q in enumerate(_QUANTILES)
         },
-        "cut off": map(percent, cut_off),
+        "truncated": map(percent, cut_off),
     }
-    table = svg.by_column("Tokens of an answer", columns)
-    return svg.drawn(chart, "lengths", "Answer lengths", finding, table)
+    table = svg.by_column("Tokens per completion", columns)
+    return svg.drawn(chart, "lengths", "Completion lengths", finding, table)
 
 
 _SIGNS = {
-    "duplicates": "repeat another answer",
-    "trivial": "can pass no test",
-    "answer_entropy": "how unlike the answers to a problem are (entropy)",
+    "duplicates": "duplicate completions",
+    "trivial": "trivial programs",
+    "answer_entropy": "diversity per problem (entropy)",
 }
 
 
@@ -188,17 +188,17 @@ def health(run: Run) -> Plot | None:
     svg.legend(chart, axes, 1)
     signs = cycles.values()
     finding = (
-        f"{course([s.duplicates for s in signs])} of the answers repeat another, "
-        f"{course([s.trivial for s in signs])} can pass no test; entropy of the answers to a "
-        f"problem {course([s.answer_entropy for s in signs], figure)} (1: all differ)."
+        f"{course([s.duplicates for s in signs])} of the completions are duplicates, and "
+        f"{course([s.trivial for s in signs])} are trivial. The entropy of a problem's "
+        f"completions is {course([s.answer_entropy for s in signs], figure)} (1 if all differ)."
     )
     columns = {
         "cycle": map(str, cycles),
         "duplicates": [percent(s.duplicates) for s in signs],
         "trivial": [percent(s.trivial) for s in signs],
-        "answer entropy": [figure(s.answer_entropy) for s in signs],
+        "completion entropy": [figure(s.answer_entropy) for s in signs],
         "mean tokens": [figure(s.mean_tokens, 1) for s in signs],
         "nats per token": [figure(s.nats_per_token) for s in signs],
     }
-    table = svg.by_column("Signs", columns)
+    table = svg.by_column("Collapse metrics", columns)
     return svg.drawn(chart, "health", "Signs of a collapse", finding, table)

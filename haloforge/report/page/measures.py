@@ -34,22 +34,22 @@ def measured(run: Run) -> Plot | None:
         svg.bars(axes, x, heights, width * 0.92, fill, label=name or "model")
         svg.errors(axes, x, estimates, fmt="none", ecolor=svg.INK, lw=1.4)
     axes.set_xticks(range(len(measures)), measures)
-    svg.styled(axes, y="% of problems' samples", top=102)
+    svg.styled(axes, y="mean over problems (%)", top=102)
     svg.legend(chart, axes, 4)
     means = {
         m: [f"{n} {percent(r.measures[m].mean)}" for n, r in results.items() if m in r.measures]
         for m in measures
     }
     finding = "; ".join(f"{m}: {', '.join(map(str.strip, each))}" for m, each in means.items())
-    table = by_measure("Means over problems with 95% intervals", results)
-    return svg.drawn(chart, "measured", "Measures by model", f"{finding}.", table, wide)
+    table = by_measure("Means over problems with 95% confidence intervals", results)
+    return svg.drawn(chart, "measured", "Metrics by model", f"{finding}.", table, wide)
 
 
 def by_measure(caption: str, results: Mapping[str, Result]) -> Table:
     """The measures of each result, with their intervals."""
     measures = measures_of(results)
     columns = {n: [interval(r.measures.get(m)) for m in measures] for n, r in results.items()}
-    return svg.by_column(caption, {"measure": measures, **columns})
+    return svg.by_column(caption, {"metric": measures, **columns})
 
 
 def measures_of(results: Mapping[str, Result]) -> list[str]:
@@ -86,6 +86,6 @@ def held_out(run: Run) -> Plot | None:
     problems = next(iter(results.values())).problems
     finding = f"{main} on {plural(problems, 'held-out problem')} is {' and '.join(scores)}."
     intervals = {m: [interval(r.measures.get(m)) for r in results.values()] for m in measures}
-    caption = "Means over held-out problems with 95% intervals"
+    caption = "Means over held-out problems with 95% confidence intervals"
     table = svg.by_column(caption, {"cycle": names, **intervals})
-    return svg.drawn(chart, "held-out", "Score of each cycle", finding, table, wide=True)
+    return svg.drawn(chart, "held-out", "Validation score by cycle", finding, table, wide=True)

@@ -29,7 +29,7 @@ _GROUPS: dict[str, tuple[tuple[str, ...], tuple[str, str]]] = {
     "compiled, not run": (_COMPILED, _BLUE),
     "compile error": ((Outcome.COMPILE_ERROR,), _VERMILION),
     "no code": ((Outcome.NO_CODE,), _PURPLE),
-    "tests at fault": ((Outcome.PROBLEM_ERROR,), _OURS[-1]),
+    "broken tests": ((Outcome.PROBLEM_ERROR,), _OURS[-1]),
     "infrastructure error": ((Outcome.INFRA_ERROR,), _OURS[0]),
 }
 # For rewards from 0 to 1.
@@ -93,7 +93,7 @@ def _outcomes(
         finding += "."
     kinds = [kind for kind in Outcome if any(c.outcomes[kind] for c in counts)]
     columns: dict[str, Iterable[str]] = {
-        "of": counted,
+        "stage": counted,
         "samples": [f"{c.samples:,}" for c in counts],
         **{kind: [f"{c.outcomes[kind]:,}" for c in counts] for kind in kinds},
     }
@@ -124,7 +124,7 @@ def rewards(run: Run) -> Plot | None:
         for level in levels
     }
     fills = [_REWARDS[min(4, max(0, round(level * 4)))] for level in levels]
-    names, of = list(counted), "% of judged samples"
+    names, of = list(counted), "% of verified samples"
     chart, axes = svg.stacked(svg.HALF, 3.3, names, shares, fills, 6, y=of, top=112)
     axes.set_yticks(range(0, 101, 20))
     means = [c.mean_reward for c in counted.values()]
@@ -137,13 +137,13 @@ def rewards(run: Run) -> Plot | None:
         look: dict[str, Any] = {"ha": "center", "va": "bottom", "fontsize": 8.5, "color": svg.INK}
         for x, mean in enumerate(means):
             axes.text(x, 102, figure(mean), look)
-        finding += " It stands over each bar."
+        finding += " The mean is shown above each bar."
     columns = {
-        "of": counted,
+        "stage": counted,
         "mean": [figure(mean, 3) for mean in means],
         **{level: map(percent, each) for level, each in shares.items()},
     }
-    table = svg.by_column("Share of the judged samples at each reward", columns)
+    table = svg.by_column("Fraction of verified samples at each reward", columns)
     return svg.drawn(chart, "rewards", "Rewards", finding, table)
 
 
@@ -168,21 +168,21 @@ def selection(run: Run) -> Plot | None:
     }
     names, fills = [f"cycle {cycle.number}" for cycle in cycles], _KEPT_AND_DROPPED * 2
     chart, _ = svg.stacked(svg.HALF, 3.3, names, shares, fills, 3, y="% of samples", top=100)
-    finding = f"Kept to train on: {course(shares['kept'])} of the samples"
+    finding = f"Kept for training: {course(shares['kept'])} of the samples"
     most = max(dropped, key=lambda rule: sum(dropped[rule]), default="")
-    finding += f"; most were dropped by the rule {most}." if most else "."
+    finding += f". Most common reason for dropping: {most}." if most else "."
     numbers = {
         "cycle": [cycle.number for cycle in cycles],
         "samples": samples,
         "kept": kept,
-        "of earlier cycles, beside them": [
+        "also kept from earlier cycles": [
             mapping(r.get("earlier")).get("kept", 0) for r in records
         ],
         **{f"dropped: {rule}": each for rule, each in dropped.items()},
     }
     if any(record.get("repairs") for record in records):
         numbers["repairs"] = [record.get("repairs", 0) for record in records]
-        numbers["repairs kept, beside them"] = [r.get("kept_repairs", 0) for r in records]
+        numbers["repairs also kept"] = [r.get("kept_repairs", 0) for r in records]
     columns = {name: map("{:,}".format, each) for name, each in numbers.items()}
-    table = svg.by_column("Samples kept, and dropped by the first rule that did", columns)
-    return svg.drawn(chart, "selection", "Kept and dropped", finding, table)
+    table = svg.by_column("Samples kept, and samples dropped by the first matching rule", columns)
+    return svg.drawn(chart, "selection", "Sample selection", finding, table)

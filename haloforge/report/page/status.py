@@ -72,7 +72,7 @@ def _next_of_raft(
     raft = mapping(settings.get("raft"))
     scored, every = bool(raft.get("eval_prompts")), number(raft.get("eval_every")) or 1
     if scored and not (folder / layout.START_EVAL / RESULTS).is_file():
-        return "RAFT, the score of its start"
+        return "RAFT, evaluation of the starting model"
     newest = layout.RunFolder(folder).newest()
     for place, cycle in enumerate(cycles):
         own, name = CycleFolder(folder, cycle.number), f"RAFT cycle {cycle.number}"
@@ -82,7 +82,7 @@ def _next_of_raft(
             return f"{name}, {_step(own, cycle)}"
         is_due = cycle.number % every == 0 or cycle.number == raft.get("cycles")
         if scored and is_due and own.adapter.is_dir() and not (own.evaluation / RESULTS).is_file():
-            return f"{name}, its score"
+            return f"{name}, evaluation"
     last, total = cycles[-1].number if cycles else 0, raft.get("cycles")
     if not isinstance(total, int) or last >= total:
         return None
@@ -93,7 +93,7 @@ def _step(folder: CycleFolder, cycle: Cycle) -> str:
     if layout.training_folder(folder.adapter).is_dir():
         return "training"
     if (folder.samples / layout.TRAINED).is_file():
-        return "to be trained"
+        return "waiting to train"
     return f"sampling and judging ({cycle.counts.samples:,} samples so far)"
 
 

@@ -19,7 +19,7 @@ _CURVES = {
     "mean reward": (("selection", "mean_reward"), ".3f"),
     "pass rate": (("selection", "pass_rate"), ".1%"),
     "entropy, nats per token": (("selection", "health", "nats_per_token"), ".3f"),
-    "tokens of a completion": (("selection", "health", "mean_tokens"), ".0f"),
+    "tokens per completion": (("selection", "health", "mean_tokens"), ".0f"),
     "clipped fraction": (("training", "clipped_fraction"), ".1%"),
     "gradient norm": (("training", "grad_norm"), ".3g"),
 }

@@ -16,7 +16,7 @@ _LOOKS = {
     "verifiers": (svg.ORANGE, "////"),
     "trainers": (svg.GREEN, "\\\\\\\\"),
 }
-_PHASES = {"sample_and_verify": "sample, judge", "engine_start": "start"}
+_PHASES = {"sample_and_verify": "sample, verify", "engine_start": "start"}
 _UNITS = ((3600.0, "hours"), (60.0, "minutes"), (1.0, "seconds"))
 
 
@@ -30,14 +30,14 @@ def activity(run: Run) -> Plot | None:
     _draw_parts(axes[0], line, unit)
     for kind, each in zip(KINDS, axes[1:4], strict=True):
         _steps(each, line, 100 * line.used[kind], unit, *_LOOKS[kind])
-        svg.styled(each, y=f"{kind}\n% at work", top=100)
+        svg.styled(each, y=f"{kind}\n% busy", top=100)
         each.set_yticks([0, 50, 100])
         if np.isnan(line.used[kind]).all():
             each.text(0.5, 0.5, "none", transform=each.transAxes, ha="center", color=svg.MUTED)
     _steps(axes[4], line, line.queued, unit, svg.PURPLE)
     top = max(1.0, float(np.nanmax(np.append(line.queued, 0.0))) * 1.1)
-    cut = "; longer breaks are cut out (striped)" if line.gaps else ""
-    svg.styled(axes[4], y="waiting to\nbe judged", x=f"{name} of recorded time{cut}", top=top)
+    cut = "; long pauses are omitted (striped)" if line.gaps else ""
+    svg.styled(axes[4], y="verifier\nqueue", x=f"{name} of recorded time{cut}", top=top)
     for each in axes:
         _mark_gaps(each, line, unit, facecolor="none", edgecolor=svg.MUTED, hatchcolor=svg.MUTED,
                    hatch="//////")  # fmt: skip
@@ -49,11 +49,11 @@ def activity(run: Run) -> Plot | None:
     used = {kind: share for kind in KINDS if (share := total.used(kind)) is not None}
     busy = listed([f"{kind} {percent(share, 0)}" for kind, share in used.items() if share])
     recorded = f"Over {duration(total.seconds)} recorded"
-    finding = f"{recorded}, at work while they were there: {busy or 'none'}."
+    finding = f"{recorded}, utilization while running: {busy or 'none'}."
     if len(used) > 1:
         least = min(used, key=lambda kind: used[kind])
-        finding += f" The {least} waited most: {percent(1 - used[least], 0)} of the time."
-    return svg.drawn(chart, "timeline", "Use over time", finding, _waits(run), wide=True)
+        finding += f" The {least} were idle the most: {percent(1 - used[least], 0)} of the time."
+    return svg.drawn(chart, "timeline", "Utilization over time", finding, _waits(run), wide=True)
 
 
 def _waits(run: Run) -> Table:
@@ -62,19 +62,19 @@ def _waits(run: Run) -> Table:
     idle = {kind: [each.used(kind) for each in parts.values()] for kind in KINDS}
     columns = {
         "stage": [title for title, _ in parts],
-        "what went on": [phase.replace("_", " ") or NONE for _, phase in parts],
+        "phase": [phase.replace("_", " ") or NONE for _, phase in parts],
         "recorded": [duration(each.seconds) for each in parts.values()],
         **{
             f"{kind} idle": [NONE if share is None else percent(1 - share, 0) for share in shares]
             for kind, shares in idle.items()
         },
-        "longest queue to be judged": [
+        "longest verifier queue": [
             f"{each.longest_queue:,}" if "verifiers" in each.capacity else NONE
             for each in parts.values()
         ],
-        "verdicts from the cache": [f"{p.cached:,}" if p.cached else NONE for p in parts.values()],
+        "cached verdicts": [f"{p.cached:,}" if p.cached else NONE for p in parts.values()],
     }
-    return by_column(f"Who waited how much of the time ({NONE}: none there)", columns, words=2)
+    return by_column(f"Idle time by stage and phase ({NONE}: not running)", columns, words=2)
 
 
 def _unit(line: Timeline) -> tuple[float, str]:
@@ -151,15 +151,15 @@ def throughput(run: Run) -> Plot | None:
     svg.named_ticks(lower, names, 9, **({"rotation": 30, "ha": "right"} if len(names) > 4 else {}))
     finding = (
         f"{course(sorted(filter(None, tokens)), figure, 1)} tokens/s and "
-        f"{course(sorted(each or 0 for each in samples), figure)} judged programs/s, from the "
-        "slowest to the fastest. The start of engines is left out."
+        f"{course(sorted(each or 0 for each in samples), figure)} verified programs/s, from the "
+        "slowest to the fastest. Engine startup is not included."
     )
     columns = {
-        "of": names,
+        "stage": names,
         "tokens/s": [figure(rate, 1) for rate in tokens],
         "programs/s": map(figure, samples),
     }
-    table = by_column("While samples were made and judged", columns)
+    table = by_column("Throughput during sampling and verification", columns)
     return svg.drawn(chart, "throughput", "Throughput", finding, table)
 
 
@@ -178,15 +178,15 @@ def over_time(run: Run) -> Plot | None:
     svg.styled(upper, y="tokens/s")
     svg.styled(lower, y="programs/s", x=f"{name} of recorded time")
     most = [float(np.nanmax(rates)) for rates in (line.tokens, line.samples)]
-    finding = f"At most {figure(most[0], 1)} tokens/s and {figure(most[1])} judged programs/s."
+    finding = f"Peak: {figure(most[0], 1)} tokens/s and {figure(most[1])} verified programs/s."
     parts = {at: each for at, each in tallies(run.activity).items() if each.tokens or each.samples}
     columns = {
         "stage": [title for title, _ in parts],
-        "what went on": [phase.replace("_", " ") or NONE for _, phase in parts],
+        "phase": [phase.replace("_", " ") or NONE for _, phase in parts],
         "tokens/s": [figure(each.tokens / each.seconds, 1) for each in parts.values()],
         "programs/s": [figure(each.samples / each.seconds) for each in parts.values()],
         "tokens": [f"{each.tokens:,}" for each in parts.values()],
         "programs": [f"{each.samples:,}" for each in parts.values()],
     }
-    table = by_column("Rates", columns, words=2)
+    table = by_column("Throughput by stage and phase", columns, words=2)
     return svg.drawn(chart, "over-time", "Throughput over time", finding, table)

@@ -45,13 +45,13 @@ def find_warnings(run: Run) -> list[Caution]:
 def _status(run: Run) -> Iterator[Caution]:
     status = run.status
     if status.state == "running":
-        yield Caution("running", f"running: {status.where}. What follows is what is there so far.")
+        yield Caution("running", f"running: {status.where}. The results below are partial.")
     elif status.state == "stopped":
         how = f"it failed ({status.message})" if status.message else "it was stopped"
-        text = f"not finished: {how} at {status.where}, and no process is at work here."
-        yield Caution("stopped", f"{text} The same command goes on from there.")
+        text = f"not finished: {how} at {status.where}, and no process is running it."
+        yield Caution("stopped", f"{text} Repeat the command to resume.")
     elif status.state == "empty":
-        yield Caution("empty", "there is nothing of a run here yet")
+        yield Caution("empty", "this folder does not contain a run yet")
 
 
 def _collapse(run: Run) -> Iterator[str]:
@@ -64,7 +64,7 @@ def _collapse(run: Run) -> Iterator[str]:
 def _missing(run: Run) -> Iterator[str]:
     reasons = reasons_of(run.counted.values()).most_common()
     for line, lost in [each for each in reasons if _MISSING.search(each[0])][:3]:
-        text = f"a compiler or another tool is missing where samples are judged: {line}"
+        text = f"a compiler or another tool is missing on a verifier's node: {line}"
         yield f"{text} ({plural(lost, 'sample')} lost)"
 
 
@@ -78,7 +78,10 @@ def _lost(run: Run) -> Iterator[str]:
     text = f"{plural(lost, 'sample')} lost to infrastructure errors ({share}), in {where}"
     for line, most in reasons_of(counted.values()).most_common(1):
         text += f"; the most frequent ({most:,}): {line}"
-    yield f"{text}. They are left out; the same command judges them again, but for trained cycles."
+    yield (
+        f"{text}. They are excluded. Repeat the command to verify them again, except in cycles "
+        "that are already trained."
+    )
 
 
 def _at_fault(run: Run) -> Iterator[str]:
@@ -89,8 +92,8 @@ def _at_fault(run: Run) -> Iterator[str]:
     if problems:
         samples = sum(counts.outcomes[Outcome.PROBLEM_ERROR] for counts in counted)
         yield (
-            f"{visible(at_fault(problems, samples))}. They are neither scored nor trained on: mend "
-            "the problems, or leave them out with raft.exclude and benchmark.exclude."
+            f"{visible(at_fault(problems, samples))}. They are neither scored nor trained on. Fix "
+            "the problems, or exclude them with raft.exclude and benchmark.exclude."
         )
 
 
@@ -106,7 +109,7 @@ def _incomplete(run: Run) -> Iterator[str]:
     for name, result in named.items():
         if not result.complete:
             lost = f"{plural(result.infra_errors, 'sample')} lost to infrastructure errors"
-            yield f"{name}: INCOMPLETE, {lost}; its measures leave them out"
+            yield f"{name}: INCOMPLETE, {lost}; its metrics exclude them"
 
 
 def _compile_only(run: Run) -> Iterator[str]:
@@ -124,9 +127,9 @@ def _compile_only(run: Run) -> Iterator[str]:
     if untested:
         where = listed(untested[:8])
         some = any(c.tested for r in results for c in r.per_problem.values())
-        also = "" if some else "; no pass@k can be given"
+        also = "" if some else "; pass@k cannot be computed"
         yield (
-            f"only compiling is judged in {where}: no problem there has tests that can be run, so "
+            f"only compilation is checked in {where}: no problem there has runnable tests, so "
             f"a wrong program scores as well as a right one{also}"
         )
 
@@ -149,7 +152,7 @@ def _restarts(run: Run) -> Iterator[str]:
     for kind in dict.fromkeys(("engine", "verifier", "trainer", *in_activity)):
         times = max(in_activity.get(kind, 0), in_records.get(kind, 0))
         if times:
-            yield f"{visible(kind)}s died and were started anew {plural(times, 'time')}"
+            yield f"{visible(kind)}s crashed and were restarted {plural(times, 'time')}"
 
 
 def _few_steps(run: Run) -> Iterator[str]:
@@ -163,8 +166,8 @@ def _few_steps(run: Run) -> Iterator[str]:
     few = [f"{n} in {name}" for name, n in steps.items() if 0 < n < FEW_STEPS]
     if few and not _has_gained(run):
         yield (
-            f"few optimizer steps, too few to learn much from: {listed(few[:8])}. More samples a "
-            "problem, more epochs or a smaller train.batch_size make more."
+            f"too few optimizer steps to learn much: {listed(few[:8])}. Use more data, more "
+            "samples per problem, more epochs or a smaller train.batch_size."
         )
 
 

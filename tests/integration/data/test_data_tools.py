@@ -122,7 +122,7 @@ def test_tables_and_faults(data, tmp_path):
     jsonl(tmp_path / "twice.jsonl", twice)
     for arguments, expected in (
         (("prompts", "twice.jsonl"), "line 1: field 'problem_id': '1' is that of another prompt"),
-        (("split", "twice.jsonl"), "would be empty: rows that stay together leave 1 to share"),
+        (("split", "twice.jsonl"), "empty: related rows stay together, which leaves only 1 group"),
         (("split", "none.jsonl"), "none.jsonl: no such file"),
     ):
         name, file = arguments

@@ -40,7 +40,7 @@ def test_an_epoch_with_a_hopeless_problem(tmp_path, store):
         words = [*map(str, command), "--cycles", str(cycles)]
         done = subprocess.run(words, capture_output=True, text=True)
         assert done.returncode == 0, done.stderr
-        assert "begins anew" not in done.stderr
+        assert "optimizer is reset" not in done.stderr
         shutil.rmtree(tmp_path / "cache" / "runs")  # as on another machine
     folder = remote.fetch(RUN, tmp_path / "fetched")
     records = json.loads((folder / STATISTICS).read_text())

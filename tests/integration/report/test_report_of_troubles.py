@@ -117,10 +117,10 @@ def test_its_page_shows_each_of_them(run):
     warned = "\n".join(f"{each.kind}: {each.text}" for each in write_page(run).warnings)
     assert html.unescape((run / REPORT).read_text()) == page, "its last state, as the run wrote it"
     for told in (
-        "collapse: sign of a collapse in cycle 2: the answers to a problem grow alike",
-        "collapse: sign of a collapse in cycle 2: 88% of the answers can pass no test",
-        "restart: engines died and were started anew 1 time",
-        "missing: a compiler or another tool is missing where samples are judged: go needs go",
+        "collapse: sign of a collapse in cycle 2: completions are losing diversity",
+        "collapse: sign of a collapse in cycle 2: 88% of the completions are trivial",
+        "restart: engines crashed and were restarted 1 time",
+        "missing: a compiler or another tool is missing on a verifier's node: go needs go",
     ):
         assert told in warned
         assert told.partition(": ")[2] in page

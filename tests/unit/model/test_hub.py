@@ -131,7 +131,11 @@ def test_an_id_resolves_to_its_revision_and_to_what_is_loaded(resolved):
 @pytest.mark.parametrize(
     ("name", "kind", "told"),
     [
-        ("acme/gated", "ResourceError", "ask for access at https://huggingface.co/acme/gated"),
+        (
+            "acme/gated",
+            "ResourceError",
+            "gated: request access at https://huggingface.co/acme/gated",
+        ),
         ("acme/gated", "ResourceError", "HF_TOKEN"),
         ("acme/cut", "ResourceError", "check the id and the connection"),
         ("acme/nothing", "ResourceError", "check the id and the connection"),

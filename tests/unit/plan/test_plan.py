@@ -197,7 +197,7 @@ def test_each_actor_has_a_seat():
 
 
 def test_gpus_that_are_left_over_in_parts_are_no_seat():
-    with pytest.raises(ResourceError, match="engine 4 of 4 books 2 GPUs"):
+    with pytest.raises(ResourceError, match="engine 4 of 4 needs 2 GPUs"):
         seats_of([node(3)] * 3, engines=4, tensor_parallel=2)
 
 

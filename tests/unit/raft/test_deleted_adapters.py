@@ -58,7 +58,7 @@ def test_a_run_of_a_release_gets_its_records_when_it_is_resumed(run):
 def test_the_newest_adapter_is_trained_again_and_so_is_its_record(run):
     run.go(cycles=2)
     delete(run, 2)
-    assert gather(run.output).status.where == "RAFT cycle 2, to be trained"
+    assert gather(run.output).status.where == "RAFT cycle 2, waiting to train"
     cycle = CycleFolder(run.output, 2)
     (cycle.record / "haloforge.json").write_text("of the earlier training")
     run.go(cycles=2)

@@ -104,7 +104,7 @@ def test_a_curriculum_that_leaves_nothing_is_refused():
     problems = [problem("a"), problem("b")]
     latest = {"a": rate("a", 1, 10), "b": rate("b", 1, 0)}
     with pytest.raises(
-        HaloforgeError, match=r"1 rest as too easy, 1 as too hard; name another --output"
+        HaloforgeError, match=r"1 skipped as too easy, 1 as too hard\. Use another --output"
     ):
         plan(problems, latest, 2, HISTORICAL)
     none_rest = RaftSettings(curriculum="historical", curriculum_rest=0)

@@ -72,14 +72,14 @@ def test_nats_per_token_are_of_the_samples_that_hold_them(tmp_path):
 @pytest.mark.parametrize(
     ("name", "first", "sound", "collapsed", "said"),
     [
-        ("answer_entropy", 0.9, 0.46, 0.44, "their entropy is 0.44, was 0.90"),
-        ("nats_per_token", 0.2, 0.06, 0.04, "certain: 0.040 nats a token, 0.200 in the first"),
-        ("duplicates", 0.1, 0.49, 0.51, "51% of the answers repeat another, 10% did"),
-        ("duplicates", 0.4, 0.79, 0.81, "81% of the answers"),
-        ("trivial", 0.05, 0.19, 0.21, "21% of the answers can pass no test, 5% in"),
-        ("trivial", 0.3, 0.59, 0.61, "61% of the answers"),
-        ("mean_tokens", 100.0, 51.0, 49.0, "49 tokens long, were 100"),
-        ("mean_tokens", 100.0, 199.0, 201.0, "201 tokens long, were 100"),
+        ("answer_entropy", 0.9, 0.46, 0.44, "their entropy per problem is 0.44, down from 0.90"),
+        ("nats_per_token", 0.2, 0.06, 0.04, "falling: 0.040 nats per token, down from 0.200 in"),
+        ("duplicates", 0.1, 0.49, 0.51, "51% of the completions are duplicates, up from 10%"),
+        ("duplicates", 0.4, 0.79, 0.81, "81% of the completions"),
+        ("trivial", 0.05, 0.19, 0.21, "21% of the completions are trivial, up from 5% in"),
+        ("trivial", 0.3, 0.59, 0.61, "61% of the completions"),
+        ("mean_tokens", 100.0, 51.0, 49.0, "49 tokens, compared with 100"),
+        ("mean_tokens", 100.0, 199.0, 201.0, "201 tokens, compared with 100"),
     ],
 )
 def test_a_collapse_is_told_by_the_first_cycle(name, first, sound, collapsed, said):

@@ -54,7 +54,7 @@ def test_what_is_always_solved_rests(tmp_path, capsys):
     capsys.readouterr()
     assert [each.problem_id for each in run.plan(2).problems] == ["some"]
     said = " ".join(capsys.readouterr().err.split())
-    assert "1 problems to sample; 2 measured before, 0 not; 1 rest as too easy, 0 as" in said
+    assert "1 problems to sample; 2 measured before, 0 not; 1 skipped as too easy, 0 as" in said
     # Taken up again, a cycle has the plan that it had.
     assert [
         each.problem_id for each in opened(tmp_path, curriculum="historical").plan(1).problems

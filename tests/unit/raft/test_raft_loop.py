@@ -99,9 +99,9 @@ def test_rounds_are_the_same_after_a_stop(begun, samples, capsys):
     drawn = [*product(["p0"], range(2)), *product(["p1"], range(6))]
     assert sorted(committed_keys(run.output / "cycle_1")) == drawn
     told = said(capsys)
-    assert "raft: a cycle generates at most 8,192 tokens (8 answers of 1,024)" in told
-    assert "3 rounds of answers: 2 to 2 problems, 2 to 1 problems, 2 to 1 problems" in told
-    assert f"{run.records[0]['generated_tokens']} tokens drawn" in told, "of all rounds"
+    assert "raft: a cycle generates at most 8,192 tokens (8 completions of 1,024 tokens)" in told
+    assert "3 sampling rounds: 2 to 2 problems, 2 to 1 problems, 2 to 1 problems" in told
+    assert f"{run.records[0]['generated_tokens']} tokens generated" in told, "of all rounds"
     sizes = [(each["problems"], each["samples"]) for each in run.records[0]["rounds"]]
     assert sizes == [(2, 2), (1, 2), (1, 2)]
     rates = map(json.loads, (run.output / "pass_rates.jsonl").read_text().splitlines())
@@ -112,7 +112,7 @@ def test_rounds_are_the_same_after_a_stop(begun, samples, capsys):
 def test_the_record_says_that_the_budget_is_used_up(begun, capsys):
     run = begun()
     run.go(cycles=1, budget="80 tokens")  # of 8 answers with 10 each
-    assert "raft cycle 1: raft.budget=80 tokens is used up; it trains on what is" in said(capsys)
+    assert "raft cycle 1: raft.budget=80 tokens is used up; training on the samples" in said(capsys)
     run.go(cycles=2, budget="81 tokens")
     assert [record["budget_used_up"] for record in run.records] == [True, False]
 
@@ -155,7 +155,7 @@ def test_it_stops_when_cycles_bring_no_sure_gain(begun, capsys, overlap):
     assert (run.adapters, run.best) == (ADAPTERS[:3], "cycle_1_final")
     assert run.drawn == [1, 2, 3, 4][: 4 if overlap else 3]
     assert [record["cycle"] for record in run.records] == [1, 2, 3]
-    assert "raft: stops after cycle 3: none was surely better than cycle 1" in said(capsys)
+    assert "stops after cycle 3: no statistically significant gain over cycle 1" in said(capsys)
     again = run.go(cycles=9, eval_prompts="x.jsonl", patience=1, overlap=overlap)
     assert again.digest == last.digest
 
@@ -163,7 +163,7 @@ def test_it_stops_when_cycles_bring_no_sure_gain(begun, capsys, overlap):
 def test_without_held_out_problems_it_says_that_it_is_not_scored(begun, capsys):
     run = begun()
     run.go(cycles=2)
-    assert "raft: cycles are not scored on problems that are not trained on" in said(capsys)
+    assert "raft: no validation set; give --eval-prompts FILE" in said(capsys)
     assert (run.scored, run.best, run.adapters) == ([], None, ADAPTERS[:2])
     assert [record["held_out"] for record in run.records] == [None, None]
     with pytest.raises(InputError, match=r"raft.patience needs raft.eval_prompts"):

@@ -34,7 +34,7 @@ def test_a_collapse(tmp_path):
     write_raft(tmp_path, health=[{}, ill])
     texts = [w.text for w in find_warnings(gather(tmp_path)) if w.kind == "collapse"]
     assert len(texts) == 4
-    assert "75% of the answers repeat another" in texts[1]
+    assert "75% of the completions are duplicates" in texts[1]
     assert all("cycle 2" in text for text in texts)
 
 
@@ -69,7 +69,7 @@ def test_problems_at_fault_are_named_apart_from_failures_of_ours(tmp_path):
     page = written.path.read_text(encoding="utf-8")
     table = page[page.index('id="at-fault"') : page.index('id="failures"')]
     assert table.count("␛[1mnone uses the solution</td>") == 2
-    assert "No sample was lost." in page and "none: the tests are at fault" in page
+    assert "No sample was lost." in page and "none: the tests are broken" in page
 
 
 @pytest.mark.parametrize("tier", ["landlock", "unsafe"])
@@ -90,7 +90,7 @@ def test_only_compiling_is_judged(tmp_path):
     folder.mkdir()
     untested = result.model_copy(update={"per_problem": rows})
     (folder / "results.json").write_text(untested.model_dump_json())
-    assert "no pass@k" in warned(folder)["compile-only"]
+    assert "pass@k cannot be computed" in warned(folder)["compile-only"]
 
 
 def test_an_incomplete_benchmark(tmp_path):
@@ -109,9 +109,9 @@ def test_what_died_and_was_started_anew(tmp_path):
     (run / "cycle_2_final" / "haloforge.json").write_text(json.dumps(info))
     texts = [w.text for w in find_warnings(gather(run)) if w.kind == "restart"]
     assert texts == [
-        "engines died and were started anew 1 time",
-        "verifiers died and were started anew 2 times",
-        "trainers died and were started anew 3 times",
+        "engines crashed and were restarted 1 time",
+        "verifiers crashed and were restarted 2 times",
+        "trainers crashed and were restarted 3 times",
     ]
 
 

@@ -91,7 +91,7 @@ def test_a_driver_s_head_has_no_part_and_the_named_nodes_alone_compute(cloud):
             ["rollout.engines=8"],
             r"8 engines .* need 9 GPUs, Ray has 4: lower rollout.engines",
         ),
-        ([GPUS, GPUS], ["rollout.tensor_parallel=5"], r"books 5 GPUs .*no node has"),
+        ([GPUS, GPUS], ["rollout.tensor_parallel=5"], r"needs 5 GPUs .*no node has"),
         (
             [GPUS],
             ["rollout.placement=colocated", "rollout.engines=3"],

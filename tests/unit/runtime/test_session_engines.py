@@ -55,15 +55,15 @@ def eight_gpus(monkeypatch):
 def test_a_line_says_how_the_gpus_are_used(eight_gpus):
     said = eight_gpus()._shares(pool_of([None], 1024))
     assert said.startswith(
-        "placement: 8 engines, each for 1,024 answers at once, and 8 trainers take turns on 8 "
+        "placement: 8 engines, each for 1,024 completions at once, and 8 trainers take turns on 8 "
         "GPUs; up to 80 verifiers on 96 CPUs; training steps of up to 64 rows, which fill the GPUs"
     )
     small = eight_gpus("train.batch_size=4")._shares(pool_of([None], 1024))
     assert small.endswith("with the GPUs (4 of them wait while it trains), which 64 would fill")
     apart = eight_gpus("train.batch_size=64", "rollout.placement=disaggregated")
     assert apart._shares(pool_of([None], 256)) == (
-        "placement: 4 engines, each for 256 answers at once, and 4 trainers divide 8 GPUs; up to "
-        "80 verifiers on 96 CPUs"
+        "placement: 4 engines, each for 256 completions at once, and 4 trainers divide 8 GPUs; "
+        "up to 80 verifiers on 96 CPUs"
     )
 
 
@@ -111,7 +111,7 @@ def test_a_benchmark_has_all_gpus(eight_gpus, monkeypatch):
     session = Session(settings, trains=False)
     assert (session.placement.engines, session.placement.gpus_per_engine) == (1, 8)
     assert session._shares(pool_of([None], 256)) == (
-        "placement: 1 engine for 256 answers at once, on 8 GPUs; up to 80 verifiers on 96 CPUs"
+        "placement: 1 engine for 256 completions at once, on 8 GPUs; up to 80 verifiers on 96 CPUs"
     )
     with pytest.raises(ResourceError, match=r"9 GPUs, Ray has 8: lower .* or train.workers$"):
         _ = Session(settings).placement
