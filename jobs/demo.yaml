@@ -1,5 +1,5 @@
-# `make demo-full`: the whole path on SmolLM2-135M and a part of the bundled problems, on a CPU.
-# SFT sees the references of 64 problems; RAFT has the tests of all 169, and no reference.
+# `make demo-full`: trains SmolLM2-135M end to end on a CPU, with a subset of the bundled problems.
+# SFT uses the reference solutions of 64 problems. RAFT uses only the tests, of all 169 problems.
 model: smollm2-135m
 language: cpp
 output: runs/demo

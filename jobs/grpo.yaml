@@ -1,9 +1,9 @@
-# GRPO with LoRA on a node of eight GPUs. NOT RUN: no GPU was at hand.
+# GRPO with LoRA on one node with eight GPUs. Not tested on GPUs.
 #
 #   halo-forge data prepare --dataset deepcoder --for problems --output data/deepcoder.jsonl
 #   halo-forge raft train --config jobs/grpo.yaml
 #
-# The values are those of "Replicating DeepCoder with Tinker": tinker_cookbook/recipes/code_rl in
+# The settings come from "Replicating DeepCoder with Tinker": tinker_cookbook/recipes/code_rl in
 # github.com/thinking-machines-lab/tinker-cookbook at 0cc638fc. It reports 33.8% pass@1 on
 # LiveCodeBench v6 before and 42.7% after these 100 steps. docs/raft.md says what differs here.
 model: Qwen/Qwen3-4B-Instruct-2507

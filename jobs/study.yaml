@@ -1,4 +1,5 @@
-# `make study`: the demo's recipe with RAFT and benchmark on all bundled problems, and five cycles.
+# `make study`: like jobs/demo.yaml, but RAFT runs five cycles, and RAFT and the benchmarks use the
+# bundled problems of every difficulty.
 model: smollm2-135m
 language: cpp
 rollout:

@@ -1,7 +1,8 @@
-# A 0.5B model on one GPU of 80 GB, which the engine and the trainer share, in turn.
-# NOT TRIED: no GPU was at hand. `halo-forge plan --config` tells what it takes. Fill in your problems.
-# Needs an NVIDIA driver 580 or newer, 50 GB of memory and 2 GB of disk a node.
-# A cycle on H100s: 2 min and the trainers' start (computed, not measured).
+# A 0.5B model on one 80 GB GPU, on which the engine and the trainer take turns.
+# Not tested on GPUs. `halo-forge plan --config FILE` estimates what it needs.
+# Replace the bundled starter problems below with your own.
+# Needs an NVIDIA driver 580 or newer, 50 GB of memory and 2 GB of disk per node.
+# A cycle on H100s: 2 min plus trainer startup (computed, not measured).
 model: Qwen/Qwen2.5-Coder-0.5B-Instruct
 language: cpp
 output: runs/qwen-0.5b-1gpu

@@ -1,7 +1,8 @@
-# A 0.5B model on a node of eight GPUs: seven engines and a trainer.
-# NOT TRIED: no GPU was at hand. `halo-forge plan --config` tells what it takes. Fill in your problems.
-# Needs an NVIDIA driver 580 or newer, 184 GB of memory and 2 GB of disk a node.
-# A cycle on H100s: 1 min and the trainers' start (computed, not measured).
+# A 0.5B model on one node with eight GPUs: seven engines and one trainer.
+# Not tested on GPUs. `halo-forge plan --config FILE` estimates what it needs.
+# Replace the bundled starter problems below with your own.
+# Needs an NVIDIA driver 580 or newer, 184 GB of memory and 2 GB of disk per node.
+# A cycle on H100s: 1 min plus trainer startup (computed, not measured).
 model: Qwen/Qwen2.5-Coder-0.5B-Instruct
 language: cpp
 output: runs/qwen-0.5b-8gpu

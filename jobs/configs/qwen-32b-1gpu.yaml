@@ -1,9 +1,10 @@
-# A 32B model on one GPU of 80 GB: its weights alone take 61 GB in bf16, for the engine and then for
-# the trainer, so that rows are short and few at a time. Slow, but whole;
-# train.load_in_4bit leaves the trainer more room (pip install bitsandbytes), the engine none.
-# NOT TRIED: no GPU was at hand. `halo-forge plan --config` tells what it takes. Fill in your problems.
-# Needs an NVIDIA driver 580 or newer, 128 GB of memory and 70 GB of disk a node.
-# A cycle on H100s: 197 min and the trainers' start (computed, not measured).
+# A 32B model on one 80 GB GPU, on which the engine and the trainer take turns. The weights alone
+# take 61 GB in bf16, so sequences are short, batches are small and the run is slow.
+# train.load_in_4bit (pip install bitsandbytes) saves memory in the trainer, but not in the engine.
+# Not tested on GPUs. `halo-forge plan --config FILE` estimates what it needs.
+# Replace the bundled starter problems below with your own.
+# Needs an NVIDIA driver 580 or newer, 128 GB of memory and 70 GB of disk per node.
+# A cycle on H100s: 197 min plus trainer startup (computed, not measured).
 model: Qwen/Qwen2.5-Coder-32B-Instruct
 language: cpp
 output: runs/qwen-32b-1gpu

@@ -1,8 +1,9 @@
-# A 32B model on eight nodes of eight GPUs, and four of CPUs alone; all judge. Engines of two GPUs
-# fill seven nodes, the trainers share the base on the eighth.
-# NOT TRIED: no GPU was at hand. `halo-forge plan --config` tells what it takes. Fill in your problems.
-# Needs an NVIDIA driver 580 or newer, 192 GB of memory and 70 GB of disk a node.
-# A cycle on H100s: 3 min and the trainers' start (computed, not measured).
+# A 32B model on eight nodes with eight GPUs each, and four CPU nodes. All nodes run verifiers.
+# Engines with two GPUs each fill seven nodes. The trainers shard the base model on the eighth.
+# Not tested on GPUs. `halo-forge plan --config FILE` estimates what it needs.
+# Replace the bundled starter problems below with your own.
+# Needs an NVIDIA driver 580 or newer, 192 GB of memory and 70 GB of disk per node.
+# A cycle on H100s: 3 min plus trainer startup (computed, not measured).
 model: Qwen/Qwen2.5-Coder-32B-Instruct
 language: cpp
 output: runs/qwen-32b-64gpu

@@ -1,7 +1,9 @@
-# A 32B model on a node of eight GPUs: two engines of two GPUs, four trainers that share the base.
-# NOT TRIED: no GPU was at hand. `halo-forge plan --config` tells what it takes. Fill in your problems.
-# Needs an NVIDIA driver 580 or newer, 178 GB of memory and 70 GB of disk a node.
-# A cycle on H100s: 20 min and the trainers' start (computed, not measured).
+# A 32B model on one node with eight GPUs: two engines with two GPUs each, and four trainers that
+# shard the base model with ZeRO 3.
+# Not tested on GPUs. `halo-forge plan --config FILE` estimates what it needs.
+# Replace the bundled starter problems below with your own.
+# Needs an NVIDIA driver 580 or newer, 178 GB of memory and 70 GB of disk per node.
+# A cycle on H100s: 20 min plus trainer startup (computed, not measured).
 model: Qwen/Qwen2.5-Coder-32B-Instruct
 language: cpp
 output: runs/qwen-32b-8gpu

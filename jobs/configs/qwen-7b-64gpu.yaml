@@ -1,7 +1,8 @@
-# A 7B model on eight nodes of eight GPUs, and four of CPUs alone; all judge.
-# NOT TRIED: no GPU was at hand. `halo-forge plan --config` tells what it takes. Fill in your problems.
-# Needs an NVIDIA driver 580 or newer, 192 GB of memory and 17 GB of disk a node.
-# A cycle on H100s: 1 min and the trainers' start (computed, not measured).
+# A 7B model on eight nodes with eight GPUs each, and four CPU nodes. All nodes run verifiers.
+# Not tested on GPUs. `halo-forge plan --config FILE` estimates what it needs.
+# Replace the bundled starter problems below with your own.
+# Needs an NVIDIA driver 580 or newer, 192 GB of memory and 17 GB of disk per node.
+# A cycle on H100s: 1 min plus trainer startup (computed, not measured).
 model: Qwen/Qwen2.5-Coder-7B-Instruct
 language: cpp
 output: runs/qwen-7b-64gpu

@@ -1,7 +1,8 @@
-# A 7B model on a node of eight GPUs: an engine and a trainer on each, in turn.
-# NOT TRIED: no GPU was at hand. `halo-forge plan --config` tells what it takes. Fill in your problems.
-# Needs an NVIDIA driver 580 or newer, 275 GB of memory and 17 GB of disk a node.
-# A cycle on H100s: 2 min and the trainers' start (computed, not measured).
+# A 7B model on one node with eight GPUs. On each GPU, an engine and a trainer take turns.
+# Not tested on GPUs. `halo-forge plan --config FILE` estimates what it needs.
+# Replace the bundled starter problems below with your own.
+# Needs an NVIDIA driver 580 or newer, 275 GB of memory and 17 GB of disk per node.
+# A cycle on H100s: 2 min plus trainer startup (computed, not measured).
 model: Qwen/Qwen2.5-Coder-7B-Instruct
 language: cpp
 output: runs/qwen-7b-8gpu

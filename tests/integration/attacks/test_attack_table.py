@@ -1,4 +1,4 @@
-"""The table of attacks in docs/sandbox.md is that of the suites."""
+"""The table of attacks in docs/attacks.md matches the suites, and docs/sandbox.md has each kind."""
 
 from tests.support.attacking import Row
 from tests.support.attacks import (
@@ -15,7 +15,7 @@ from tests.support.paths import ROOT
 
 SUITES = (host, resources, compiling, warnings, grading, functions, objects, projects)
 """Each has its rows as `TABLE`."""
-HEADER = Row("Kind", "Attack", "First line", "Second line")
+HEADER = Row("Kind", "Attack", "First defence", "Second defence")
 
 
 def rows(text):
@@ -30,7 +30,13 @@ def rows(text):
 
 def test_the_table_names_every_attack():
     attacks = [row for suite in SUITES for row in suite.TABLE]
-    readme = (ROOT / "docs" / "sandbox.md").read_text()
-    assert rows(readme) == attacks
+    page = (ROOT / "docs" / "attacks.md").read_text()
+    assert rows(page) == attacks
     assert len({row.name for row in attacks}) == len(attacks)
     assert all(row.first and row.second for row in attacks)
+
+
+def test_the_sandbox_page_has_a_row_for_each_kind():
+    page = (ROOT / "docs" / "sandbox.md").read_text()
+    kinds = {row.kind for suite in SUITES for row in suite.TABLE}
+    assert [kind for kind in kinds if f"\n| {kind} |" not in page] == []

@@ -66,7 +66,7 @@ def commands(group, name=""):
 
 
 def test_each_command_that_reports_has_it_and_its_keys_are_documented():
-    told = (ROOT / "docs" / "cli.md").read_text()
+    told = (ROOT / "docs" / "json.md").read_text()
     for name, command in commands(cli):
         has = any(option.name == "as_json" for option in command.params)
         assert has == (name not in _WITHOUT), name

@@ -57,7 +57,7 @@ def row(name):
     memory, disk = machine(name)
     cells = [
         f"`{name}`",
-        f"{place.engines} x {parallel}" + (", in turn" if place.engines_sleep else ""),
+        f"{place.engines} x {parallel}" + (", colocated" if place.engines_sleep else ""),
         f"{place.trainers}" + (f", ZeRO {z}" if (z := settings.train.zero_stage) else ""),
         f"{sum(found.memory.engine_gpu.values()) / GB:.0f}",
         f"{found.memory.kv_sequences:,.0f} of {settings.rollout.max_model_len:,}",
@@ -88,8 +88,8 @@ def needs(name):
     memory, disk = machine(name)
     least = f"an NVIDIA driver {DRIVERS[13]} or newer"
     return (
-        f"# Needs {least}, {memory} GB of memory and {disk} GB of disk a node.\n"
-        f"# A cycle on H100s: {minutes(name)} min and the trainers' start (computed, not measured)."
+        f"# Needs {least}, {memory} GB of memory and {disk} GB of disk per node.\n"
+        f"# A cycle on H100s: {minutes(name)} min plus trainer startup (computed, not measured)."
     )
 
 
