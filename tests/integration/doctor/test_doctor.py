@@ -62,7 +62,7 @@ def test_training_is_tried_in_processes_of_its_own(tiny_model, tmp_path):
     assert "gloo over 2 x the CPU" in checks(done)["train: collectives"]["found"]
     words += ("--set", "train.workers=1", "--set", "train.learning_rate=1e-30")
     done = doctor(*words, cwd=tmp_path)
-    assert done.returncode == 3 and "missing or wrong: train: steps" in done.stderr
+    assert done.returncode == 3 and "these checks failed: train: steps" in done.stderr
     assert checks(done)["train: steps"]["found"].endswith("nothing was learned")
 
 

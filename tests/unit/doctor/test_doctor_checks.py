@@ -267,7 +267,7 @@ def test_exit_code_and_json(found):
     for arguments in ([], ["--json"]):
         done = CliRunner().invoke(cli, ["doctor", *arguments])
         assert isinstance(done.exception, ResourceError) and done.exception.exit_code == 3
-        assert "missing or wrong: memory" in str(done.exception)
+        assert "these checks failed: memory" in str(done.exception)
     assert json.loads(done.stdout)["ok"] is False
 
 
