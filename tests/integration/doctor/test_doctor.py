@@ -34,7 +34,7 @@ def test_settings_and_toolchains_that_are_not_there(tmp_path, here):
     assert done.returncode == 2 and "did you mean 'gcc'" in done.stderr
     done = doctor("--json", "--set", "verify.unsafe_no_sandbox=true", cwd=tmp_path)
     assert done.returncode == 3 and checks(done)["sandbox"]["status"] == "fault"
-    assert done.stderr.startswith("halo-forge: error: what runs need is missing or wrong: ")
+    assert done.stderr.startswith("halo-forge: error: these checks failed: ")
     assert done.stderr.count("\n") == 1
 
 
@@ -62,7 +62,7 @@ def test_training_is_tried_in_processes_of_its_own(tiny_model, tmp_path):
     assert "gloo over 2 x the CPU" in checks(done)["train: collectives"]["found"]
     words += ("--set", "train.workers=1", "--set", "train.learning_rate=1e-30")
     done = doctor(*words, cwd=tmp_path)
-    assert done.returncode == 3 and "missing or wrong: train: steps" in done.stderr
+    assert done.returncode == 3 and "these checks failed: train: steps" in done.stderr
     assert checks(done)["train: steps"]["found"].endswith("nothing was learned")
 
 
