@@ -25,7 +25,7 @@ _Command = TypeVar("_Command", bound=Callable[..., Any])
 
 def json_option(command: _Command) -> _Command:
     """`--json`, as the parameter `as_json`."""
-    help = "The result as one JSON document (docs/cli.md)."
+    help = "Print the result as one JSON document, as docs/json.md describes."
     return click.option("--json", "as_json", is_flag=True, help=help)(command)
 
 

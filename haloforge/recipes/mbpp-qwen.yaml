@@ -1,5 +1,5 @@
 # Qwen2.5-Coder-1.5B learns MBPP from the 7B model by on-policy distillation, on one GPU of 48 GB.
-# NOT RUN: no GPU was available. Tune it on suite/mbpp-validation, and not on the test problems.
+# Not tested on GPUs. Tune it on suite/mbpp-validation, and not on the test problems.
 #
 #   halo-forge data prepare --dataset mbpp --for problems --no-test --output data/mbpp.jsonl
 #   halo-forge pipeline --config recipe/mbpp-qwen

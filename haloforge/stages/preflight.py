@@ -111,7 +111,17 @@ def check_pipeline(settings: Settings, fresh: bool = False) -> None:
     _check_apart(trained, held_out["benchmark.prompts"], "benchmark.prompts")
     if (source := settings.raft.eval_prompts) is not None:
         held_out["raft.eval_prompts"] = read_source(source, eval_settings(settings))
+        chosen_on, measured = ({*map(question_of, each)} for each in held_out.values())
+        if common := len(chosen_on & measured):
+            say_once(
+                "warning: raft.eval_prompts and benchmark.prompts share "
+                f"{plural(common, 'problem')}, so the score of the best cycle is too high"
+            )
     sft = settings.sft
+    if sft.data and settings.raft.checkpoint:
+        say_once(
+            "warning: raft.checkpoint is not used after SFT; set sft.data=null to start from it"
+        )
     rows = read_sft(sft.data, settings.language, settings.system, sft.difficulty, sft.limit)
     answered = {question_digest(row[:-1]) for row in rows}
     for setting, problems in held_out.items():

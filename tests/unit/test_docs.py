@@ -37,6 +37,7 @@ def test_links_lead_somewhere(page):
 def test_every_page_is_in_the_table():
     text = (ROOT / "README.md").read_text()
     assert [page.name for page in PAGES if f"(docs/{page.name})" not in text] == ["README.md"]
+    assert len(text.splitlines()) <= 120
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)

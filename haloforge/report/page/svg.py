@@ -40,6 +40,7 @@ _VARIABLES = {
 """The page's CSS variables, by the colours that stand for them in matplotlib."""
 WIDE, HALF = 9.6, 5.0
 """Inches: a plot of the page's width, and one of two side by side."""
+_FEW_NAMES, _CHARACTERS_PER_INCH = 6, 15
 _STYLE: Any = {
     "svg.fonttype": "none",
     "svg.hashsalt": "haloforge",  # fixed: the same run gives the same page, byte for byte
@@ -176,8 +177,11 @@ def room_for_bars(axes: Axes, count: int) -> None:
 
 
 def named_ticks(axes: Axes, names: Iterable[str], most: int, **look: Any) -> None:
-    """Ticks of the x axis with names, `most` of them."""
+    """Ticks of the x axis with names: at most `most`, and no more than fit side by side."""
     names = short_names(names)
+    if len(names) > _FEW_NAMES and not look.get("rotation"):
+        room = axes.bbox.width / axes.figure.dpi * _CHARACTERS_PER_INCH
+        most = max(1, min(most, int(room / (max(map(len, names)) + 1))))
     places = range(0, len(names), max(1, -(-len(names) // most)))
     axes.set_xticks(list(places), [names[place] for place in places], **look)
 

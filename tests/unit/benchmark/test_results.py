@@ -242,18 +242,24 @@ def test_engines_start_once_a_base(tmp_path, monkeypatch, capsys):
         )
 
     monkeypatch.setattr(session, "_start_engines", start)
-    monkeypatch.setattr(session, "tokenizer", lambda base: SimpleNamespace(eos_token_id=2))
+
+    def tokenizer(base):
+        return SimpleNamespace(eos_token_id=2, get_vocab=lambda: {"a": base.name == "foreign"})
+
+    monkeypatch.setattr(session, "tokenizer", tokenizer)
     monkeypatch.setattr("haloforge.runtime.session.end_of_turn_ids", lambda tokenizer: [2])
-    layers = {"one": 30, "whole": 30, "two": 24}  # `whole` is `one`, trained without an adapter
+    # `whole` is `one`, trained without an adapter; `foreign` is `two` with another vocabulary.
+    layers = {"one": 30, "whole": 30, "two": 24, "foreign": 24}
     for name, count in layers.items():
         (tmp_path / name).mkdir()
         config = {"num_hidden_layers": count, "_name_or_path": name}
         (tmp_path / name / "config.json").write_text(json.dumps(config))
-    one, whole, two = (Base(name, name, tmp_path / name, name) for name in layers)
-    asked = (("a", one), ("b", one), ("c", one), ("w", whole), ("d", two))
+    one, whole, two, foreign = (Base(name, name, tmp_path / name, name) for name in layers)
+    asked = (("a", one), ("b", one), ("c", one), ("w", whole), ("d", two), ("f", foreign))
     for name, base in asked:
         session.engines(Policy(name, base, None, name))
-    assert calls == ["start one", "a", "b", "c", "w", "stop", "start two", "d"]
+    assert calls[:8] == ["start one", "a", "b", "c", "w", "stop", "start two", "d"]
+    assert calls[8:] == ["stop", "start foreign", "f"]
     assert "engines: restarted, as those that run cannot load d" in capsys.readouterr().err
 
 

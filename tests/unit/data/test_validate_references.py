@@ -143,7 +143,11 @@ def test_what_was_under_way_where_a_process_died_is_judged_again(tmp_path, monke
     monkeypatch.setattr("ray.put", lambda value: value)
     settings = SimpleNamespace(verify=VerifySettings())
     session = SimpleNamespace(
-        settings=settings, report=Report(), fleet=Fleet(1, 1, 1.0), observer=unobserved()
+        verifier_pool=None,
+        settings=settings,
+        report=Report(),
+        fleet=Fleet(1, 1, 1.0),
+        observer=unobserved(),
     )
     assert references.judge_references(session, [str(path)], found) == 6
     assert passes == [

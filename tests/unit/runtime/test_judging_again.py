@@ -48,7 +48,9 @@ def again(tmp_path, monkeypatch):
 
         monkeypatch.setattr(judging, "StoredSamples", Stored)
         monkeypatch.setattr(judging, "judged_rows", judged)
-        session = SimpleNamespace(fleet=Fleet(1, 1, 1.0), report=Report(), observer=unobserved())
+        session = SimpleNamespace(
+            fleet=Fleet(1, 1, 1.0), report=Report(), observer=unobserved(), verifier_pool=None
+        )
         nothing = None
         judge_again(session, tmp_path / "cycle_1", nothing, "toy", nothing)
         return passes

@@ -178,6 +178,7 @@ def test_each_setting_and_option_that_is_a_text_is_known_to_be_read_or_not():
     }
     assert {each.key for each in described() if "text" in each.kind} - read == {
         "benchmark.difficulty",
+        "benchmark.served_model",
         "language",
         "observe.project",
         "output",
@@ -185,6 +186,7 @@ def test_each_setting_and_option_that_is_a_text_is_known_to_be_read_or_not():
         "raft.budget",
         "raft.difficulty",
         "raft.output",
+        "raft.teacher_model",
         "ray.address",
         "ray.compute_resource",
         "serve.allow_hosts",

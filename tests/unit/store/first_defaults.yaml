@@ -130,6 +130,7 @@ BenchmarkSettings.prompt_style: auto
 BenchmarkSettings.data_dir: null
 BenchmarkSettings.from_date: null
 BenchmarkSettings.to_date: null
+BenchmarkSettings.served_model: null
 Sampling.logprobs: false
 Sampling.top_k: 0
 PlanSettings.nodes: 1
@@ -196,5 +197,10 @@ RaftSettings.problems_per_cycle: null
 RaftSettings.steps_per_cycle: 1
 RaftSettings.eval_every: 1
 RaftSettings.keep_adapters: null
+RaftSettings.teacher: null
+RaftSettings.teacher_model: null
+RaftSettings.teacher_samples: 4
+RaftSettings.use_references: false
+RaftSettings.distill_reward_weight: 0.0
 VerifySettings.languages: []
 VerifySettings.environment: null

@@ -43,6 +43,8 @@ def weights(tmp_path, rewards, objective, **rules):
             sample, verdict = stored(Row("a", index, reward or 0.0, outcome=outcome), 1)
             shards.add(sample, {**verdict, "custom_reward": reward is not None})
     options = RaftSettings(**rules), VerifySettings(), 0, OBJECTIVES[objective]()
+    if objective == "distill":
+        options[-1].reward_weight = 1.0  # by default it learns only from the teacher
     rows = pq.read_table(select(tmp_path, 1, [problem("a")], *options).path).to_pylist()
     return {row["index"]: row["weight"] for row in rows}
 
