@@ -2,6 +2,7 @@
 
 import re
 from contextlib import suppress
+from fnmatch import fnmatch
 from pathlib import Path
 
 from haloforge.model.bases import is_revision
@@ -39,12 +40,14 @@ def licence_text(policy: Policy) -> str:
     """The licence and notices that come with the base, or nothing if it has no such files."""
     base = policy.base
     if is_revision(base.digest):  # they were not downloaded with the weights
-        from huggingface_hub import snapshot_download
+        from huggingface_hub import hf_hub_download, list_repo_files
         from huggingface_hub.utils.tqdm import disable_progress_bars
 
         disable_progress_bars()
         with suppress(Exception):  # the card names the licence, also without the hub
-            snapshot_download(base.public_id, revision=base.digest, allow_patterns=[*_LICENCES])
+            for name in list_repo_files(base.public_id, revision=base.digest):
+                if any(fnmatch(name, pattern) for pattern in _LICENCES):
+                    hf_hub_download(base.public_id, name, revision=base.digest)
     folders: list[Path] = [base.path, *([policy.adapter] if policy.adapter else [])]
     files = (path for each in folders for name in _LICENCES for path in sorted(each.glob(name)))
     texts = (path.read_text(errors="replace") for path in files if path.is_file())
