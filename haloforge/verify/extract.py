@@ -49,6 +49,7 @@ from haloforge.verify.toolchains import default_language, language_of
 
 _ALL_OF_ANSWER = re.compile(r"^from solution import \*", re.M)
 _NAMED = re.compile(r"(?<=`)\w+|\b\w+(?=\()")
+_ATTRIBUTE = re.compile(r"\s*#!?\[\w")  # of Rust; it belongs to the line after it
 NEUTRAL_TAGS = {"", "text", "txt", "plain", "plaintext", "code", "none", "solution", "answer"}
 BRACES = tuple(name for name, language in LANGUAGES.items() if language.braces)
 PLAIN_BUILD = "multipl-e"
@@ -355,7 +356,10 @@ def _unfenced(text: str, wanted_language: str | None, wanted: Wanted) -> Extract
         marks = [i for i, line in enumerate(lines) if line.strip() and is_code(line)]
         if not marks:
             continue
-        code = dedent("\n".join(lines[marks[0] : marks[-1] + 1])) + "\n"
+        first = marks[0]
+        while first and _ATTRIBUTE.match(lines[first - 1]):
+            first -= 1
+        code = dedent("\n".join(lines[first : marks[-1] + 1])) + "\n"
         guess = guess_language(code)
         if guess and _same_family(guess, language):
             lang = wanted_language or guess

@@ -229,3 +229,8 @@ def test_a_long_text_is_looked_through_at_once(part):
 def test_what_tests_take_from_an_answer(tests, names):
     """A builtin only where it is what they test: an answer could replace `all`."""
     assert free_names(tests, "") == names
+
+
+def test_bare_rust_keeps_the_attributes_before_its_first_line():
+    code = '#![allow(unused)]\n#[tokio::main]\nasync fn main() {\n    println!("1");\n}\n'
+    assert extract(f"Here it is:\n{code}", "rust").code == code
