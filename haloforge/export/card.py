@@ -1,10 +1,11 @@
 """The model card and the licence that go with an exported model."""
 
 import re
-from contextlib import suppress
 from fnmatch import fnmatch
 from pathlib import Path
 
+from haloforge.console.output import to_stderr
+from haloforge.errors import first_line
 from haloforge.model.bases import is_revision
 from haloforge.model.card import correct_card, system_section
 from haloforge.model.policy import Policy
@@ -40,14 +41,20 @@ def licence_text(policy: Policy) -> str:
     """The licence and notices that come with the base, or nothing if it has no such files."""
     base = policy.base
     if is_revision(base.digest):  # they were not downloaded with the weights
+        from httpx2 import HTTPError
         from huggingface_hub import hf_hub_download, list_repo_files
         from huggingface_hub.utils.tqdm import disable_progress_bars
 
         disable_progress_bars()
-        with suppress(Exception):  # the card names the licence, also without the hub
+        try:
             for name in list_repo_files(base.public_id, revision=base.digest):
                 if any(fnmatch(name, pattern) for pattern in _LICENCES):
                     hf_hub_download(base.public_id, name, revision=base.digest)
+        except (OSError, HTTPError) as error:
+            to_stderr(
+                f"warning: the licence files of {base.public_id} could not be fetched "
+                f"({first_line(error)}); add them before you share the model"
+            )
     folders: list[Path] = [base.path, *([policy.adapter] if policy.adapter else [])]
     files = (path for each in folders for name in _LICENCES for path in sorted(each.glob(name)))
     texts = (path.read_text(errors="replace") for path in files if path.is_file())

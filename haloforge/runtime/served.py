@@ -113,8 +113,8 @@ class Server:
         models refuse a temperature, or need more tokens to reason."""
         own = {"temperature": sampling.temperature, "answer_tokens": sampling.most_tokens}
         own = {name: value for name, value in own.items() if name not in given.model_fields_set}
-        limits = {"top_p": sampling.top_p % 1, "top_k": sampling.top_k}  # 0 if they are off
-        fields = {name: value for name, value in limits.items() if value}
+        fields = {"top_p": sampling.top_p} if sampling.top_p < 1 else {}
+        fields |= {"top_k": sampling.top_k} if sampling.top_k else {}
         backend = self.backend.model_copy(update={"fields": fields})
         return Server(backend, self.settings.model_copy(update=own))
 

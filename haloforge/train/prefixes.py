@@ -69,12 +69,17 @@ class Forest(NamedTuple):
         return torch.zeros_like(hidden, dtype=dtype).masked_fill_(hidden, torch.finfo(dtype).min)
 
 
+def attention_window(config: Any) -> int:
+    """The fewest tokens that any layer of the model attends to."""
+    windows = (getattr(layer, name, None) for layer in layer_configs(config) for name in _WINDOWS)
+    return min((each for each in windows if isinstance(each, int) and each > 0), default=2**31)
+
+
 def _limits(config: Any, settings: TrainSettings) -> tuple[int, int]:
     """The maximum number of tokens in a tree: by memory and the cost of attention, and by the
     model's attention window, which a tree's mask replaces."""
     usual = MICRO_BATCH_TOKENS["gpu"]
-    windows = (getattr(layer, name, None) for layer in layer_configs(config) for name in _WINDOWS)
-    window = min((each for each in windows if isinstance(each, int) and each > 0), default=2**31)
+    window = attention_window(config)
     return min(settings.micro_batch_tokens or usual, usual, 2 * settings.max_length), window
 
 

@@ -12,6 +12,7 @@ from haloforge.model.policy import Policy
 from haloforge.model.probe import Probe
 from haloforge.train.distillation import load_teacher
 from haloforge.train.loss import rows_stay_apart, trees_are_exact
+from haloforge.train.prefixes import attention_window
 from haloforge.train.settings import TrainSettings
 
 
@@ -46,6 +47,9 @@ class Resident:
         )
         if self.teacher is not None:
             self.teacher.eval()  # the two trials end in training mode
+            # Trees are sized for the policy's window, and their mask would lift a shorter one.
+            own, other = (attention_window(m.config) for m in (self.engine.module, self.teacher))
+            self.shares = self.shares and other >= own
         self.probe: Probe | None = None
         self._on_host: dict[torch.nn.Parameter, torch.Tensor] = {}
 

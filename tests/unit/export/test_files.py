@@ -13,9 +13,11 @@ from transformers import AutoModelForCausalLM, AutoTokenizer
 from haloforge.cli.model import model_group
 from haloforge.console.progress import Report
 from haloforge.errors import InputError, ResourceError
+from haloforge.export.card import licence_text
 from haloforge.export.export import export_gguf
+from haloforge.model.bases import Base
 from haloforge.model.card import add_results
-from haloforge.model.policy import resolve_policy
+from haloforge.model.policy import Policy, resolve_policy
 from tests.support.builders.adapters import random_adapter
 from tests.support.builders.families import make_family
 
@@ -116,3 +118,9 @@ def test_a_file_that_is_there_stays(adapter, tmp_path):
     (tmp_path / "m.md").write_text("mine")
     with pytest.raises(InputError, match=r"m\.md: is there"):
         exported(adapter, tmp_path / "m.gguf")
+
+
+def test_a_licence_that_cannot_be_fetched_is_named(tiny_model, capsys):
+    base = Base("me/base", "me/base", tiny_model, "0" * 40)  # tests cannot reach the hub
+    assert licence_text(Policy("me/base", base, None, base.digest)) == ""
+    assert "the licence files of me/base could not be fetched" in capsys.readouterr().err
