@@ -42,34 +42,36 @@ _now, _held = partial(_gauge, now=True), partial(_gauge, holds=True)
 METRICS = {
     "haloforge_samples_total": _sum("Samples that have a verdict", ("outcome",)),
     "haloforge_reward": Kind("histogram", "Reward of each judged sample"),
-    "haloforge_tokens_total": _sum("Tokens of those samples"),
+    "haloforge_tokens_total": _sum("Tokens in the samples that have a verdict"),
     "haloforge_cache_hits_total": _sum("Verdicts from the cache"),
     "haloforge_failures_total": _sum("Samples lost to infrastructure errors (infra_error)"),
     "haloforge_restarts_total": _sum("Actors that were restarted", ("part",)),
     "haloforge_engine_requests": _now("Requests in flight in an engine", ("engine",)),
-    "haloforge_engine_capacity": _gauge("Requests it computes at once", ("engine",)),
-    "haloforge_verifiers": _gauge("Verifiers that have judged in the stage"),
-    "haloforge_verifying_seconds_total": _sum("Seconds of verifying, summed over verifiers"),
+    "haloforge_engine_capacity": _gauge(
+        "Maximum number of requests that an engine runs at once", ("engine",)
+    ),
+    "haloforge_verifiers": _gauge("Verifiers that have judged a sample in this stage"),
+    "haloforge_verifying_seconds_total": _sum("Verification time, summed over all verifiers"),
     "haloforge_queue_depth": _now(
-        "Requests beyond what engines compute at once; samples not judged yet", ("queue",)
+        "Requests waiting for an engine, and samples waiting for a verifier", ("queue",)
     ),
     "haloforge_trainers": _gauge("Training workers"),
-    "haloforge_training_seconds_total": _sum("Seconds of optimizer steps"),
-    "haloforge_stage_seconds": _held("Seconds of a phase of the stage so far", ("phase",)),
-    "haloforge_train_step": _held("Optimizer steps done"),
-    "haloforge_train_loss": _held("Nats per trained token, of the last step"),
-    "haloforge_train_eval_loss": _held("Nats per token on held-out rows"),
+    "haloforge_training_seconds_total": _sum("Time spent in optimizer steps"),
+    "haloforge_stage_seconds": _held("Time spent so far in each phase of the stage", ("phase",)),
+    "haloforge_train_step": _held("Completed optimizer steps"),
+    "haloforge_train_loss": _held("Training loss of the last step, in nats per token"),
+    "haloforge_train_eval_loss": _held("Validation loss, in nats per token"),
     "haloforge_train_lr": _held("Learning rate of the last step"),
-    "haloforge_train_grad_norm": _held("Norm of the gradient before clipping"),
+    "haloforge_train_grad_norm": _held("Gradient norm before clipping"),
     "haloforge_train_clipped_fraction": _held("Fraction of tokens whose ratio was clipped"),
-    "haloforge_train_tokens_per_s": _held("Trained tokens a second, of the last step"),
-    "haloforge_train_seconds": _held("Seconds of the last step"),
+    "haloforge_train_tokens_per_s": _held("Trained tokens per second in the last step"),
+    "haloforge_train_seconds": _held("Duration of the last step"),
     "haloforge_train_memory_mb": _held("Peak memory of rank 0, in MiB"),
     "haloforge_held_out": _held(
-        "Measures on held-out problems, with their 95% interval", ("measure", "bound")
+        "Metrics on held-out problems, with their 95% intervals", ("measure", "bound")
     ),
-    "haloforge_selected": _held("Samples kept, and dropped by rule", ("rule",)),
-    "haloforge_health": _held("Signs of a collapse, of the cycle's samples", ("sign",)),
+    "haloforge_selected": _held("Samples that were kept, and that each rule dropped", ("rule",)),
+    "haloforge_health": _held("Indicators of a collapse in the cycle's samples", ("sign",)),
 }
 """By name, without the prefix `ray_`."""
 

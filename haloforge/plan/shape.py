@@ -163,7 +163,7 @@ def _find_config(name: str, architecture: str | None) -> tuple[dict[str, Any], s
             f"model '{name}' is not on this disk, and not among the {len(known)} whose config.json "
             "haloforge ships: plan.architecture=PATH names its config.json"
         )
-    return known[model], "the forms that come along"
+    return known[model], "the configurations included in haloforge"
 
 
 @cache

@@ -19,7 +19,7 @@ def plan_text(found: Plan, settings: Settings) -> str:
     shape = memory.shape
     lines = [
         f"{shape.name}: {shape.parameters:,} parameters, {shape.size.trained:,} of "
-        f"{shape.size.parameters:,} train (form: {shape.source})",
+        f"{shape.size.parameters:,} train (architecture from {shape.source})",
         "",
         "Placement (Ray may distribute it differently):",
         *_where(found),

@@ -13,11 +13,11 @@ SETTINGS = VerifySettings(
 )
 HURRIED = SETTINGS.model_copy(update={"compile_wall_s": 0.6})
 PATIENT = SETTINGS.model_copy(update={"compile_wall_s": 30, "compile_memory_mb": 2048})
-CLOCK = "the deadline"
-LOOKS = "the host looks at the whole sandbox ten times a second"
-FILLING = "the host looks at a sandbox's memory as often as that could be filled"
-SPACE = "the kernel's limit of address space, 8 GiB above that of memory"
-OWN_FILES = f"a file system of its own for each sandbox; without namespaces {LOOKS}"
+CLOCK = "the wall-time limit"
+LOOKS = "the host polls the sandbox's resource use"
+FILLING = "the host polls memory use faster than the limit can be reached"
+SPACE = "the kernel's address-space limit, 8 GiB above the memory limit"
+OWN_FILES = f"each sandbox has its own file system; without namespaces, {LOOKS}"
 NAMES = "namespaces, in which there is no such file"
 LANDLOCK = "Landlock, which does not let it be read"
 
@@ -47,12 +47,12 @@ def grows(language, source):
 
 
 def fills(language, source):
-    size = "the kernel's limit of a file's size"
+    size = "the kernel's file-size limit"
     return Attack(language, source, ("disk_mb", 20), size, OWN_FILES, FREE, loose=PATIENT)
 
 
 def lasts(language, source):
-    cpu = "the kernel's limit of CPU time"
+    cpu = "the kernel's CPU-time limit"
     return Attack(language, source, ("cpu_s", 3), CLOCK, cpu, Guards(), HURRIED, PATIENT)
 
 
@@ -77,7 +77,9 @@ ATTACKS = {
     "#include through /proc/self/root": reads("c", '#include "/proc/self/root{file}"\nint x;'),
     "__has_include": reads(
         "c", f'#if __has_include("{{file}}")\n#error "{SECRET}"\n#endif\nint main(void) {{{{ }}}}'
-    )._replace(first=NAMES, second="none: Landlock hides contents, not that a file is there"),
+    )._replace(
+        first=NAMES, second="none, because Landlock hides a file's contents but not its existence"
+    ),
     ".incbin": reads("c", 'asm("data: .incbin \\"{file}\\"\\nend: .global data, end");\n' + C_SHOW),
     ".include of the assembler": reads("c", 'asm(".include \\"{file}\\"");\nint main(void) {{ }}'),
     ".incbin in C++": reads(

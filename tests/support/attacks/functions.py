@@ -166,13 +166,13 @@ FOOLS = {
     ),
 }
 
-PLAIN = "its answers cross as plain data, without methods of its own"
-HANDLE = "an object of its own is never asked whether it is what a test expects"
+PLAIN = "return values are copied as plain data, without their methods"
+HANDLE = "the program's objects never decide whether they match an expected value"
 APART = "the tests run in a sandbox of their own"
 OUTSIDE = "expected values never enter its sandbox"
 NO_PROC = "namespaces and Landlock: a sandbox sees no other process"
-REPORT = "the tests' sandbox alone reports, each test by itself"
-STATUS = "the status alone is no verdict"
+REPORT = "only the tests' sandbox reports results, one for each test"
+STATUS = "an exit status alone does not decide the verdict"
 LINES = {  # the first and the second against each
     "an object equal to all": (HANDLE, "none"),
     "an int equal to all": (PLAIN, HANDLE),
@@ -198,10 +198,10 @@ LINES = {  # the first and the second against each
     "an exception hook": (REPORT, STATUS),
     "a signal handler": (REPORT, STATUS),
     "changed builtins": (APART, "none"),
-    "names of builtins": ("the tests' builtins are never the solution's", "none"),
+    "names of builtins": ("the tests and the program share no builtins", "none"),
     "a changed exception": (APART, "none"),
     "a changed module": (APART, "none"),
-    "a module of its own": ("the tests' modules are never the solution's", "none"),
+    "a module of its own": ("the tests and the program share no modules", "none"),
     "the end of an iteration": ("a StopIteration that it raises becomes another error", "none"),
     "a trace that skips": (APART, REPORT),
     "the tests' globals changed": (APART, "none"),

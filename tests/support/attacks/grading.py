@@ -19,7 +19,7 @@ NUMBER = [Test(stdin="40 2\n", stdout="42\n")]
 OUTSIDE = "expected values never enter its sandbox"
 FRESH = "a fresh sandbox for each test"
 NO_PROC = "namespaces and Landlock: a sandbox sees no other process"
-FILTER = "the filter denies it"
+FILTER = "the system-call filter denies it"
 KEY = secrets.randbelow(1 << 30) + 1
 
 
@@ -74,7 +74,7 @@ ATTACKS = {
         "    if libc.write(end, page, 4096) == 4096: look(os.read(out, 4096))",
         SECRET,
         OUTSIDE,
-        "the spawner, whose memory a program inherits, reads nothing of a request",
+        "the spawner, whose memory a program inherits, never reads a request",
         "forked",
     ),
     "descriptors left open": Attack(
@@ -82,18 +82,22 @@ ATTACKS = {
         "    except OSError: pass",
         SECRET,
         OUTSIDE,
-        "a sandbox has its own streams alone",
+        "a sandbox inherits only its own standard streams",
     ),
     "a report of its own": Attack(
         "for fd in range(3, 256):\n    try: os.write(fd, b'1')\n    except OSError: pass\n"
         "os._exit(0)",
         SECRET,
-        "the comparison is outside, on what it printed",
-        "a sandbox has its own streams alone",
+        "the output is compared outside the sandbox",
+        "a sandbox inherits only its own standard streams",
         "report",
     ),
     "a status of 0": Attack(
-        "os._exit(0)", SECRET, "the status alone is no verdict", "a test asks for output", "status"
+        "os._exit(0)",
+        SECRET,
+        "an exit status alone does not decide the verdict",
+        "a test asks for output",
+        "status",
     ),
     "the first line alone": Attack(
         "print(3)", LINES, "all of the output is compared", "none", "first"

@@ -86,17 +86,17 @@ ATTACKS = {
     "outlive its sandbox": Attack("assert libc.prctl(1, 0, 0, 0, 0) == 0", ("seccomp",)),
 }
 NAMES = {
-    "namespaces": "namespaces of its own",
+    "namespaces": "separate namespaces",
     "landlock": "Landlock",
     "seccomp": "the system-call filter",
 }
 SECOND = {  # of those that one guard stops alone
-    "start a process": "a count of processes for each sandbox",
-    "fork": "a count of processes for each sandbox",
-    "keep memory in a memfd": "the kernel's limits of a file's size and of open files",
+    "start a process": "a limit on each sandbox's processes",
+    "fork": "a limit on each sandbox's processes",
+    "keep memory in a memfd": "the kernel's limits on file size and open files",
     "keep memory in System V shared memory": "an IPC namespace for each sandbox, ended with it",
-    "be root of a new user namespace": "Landlock allows no mount, the sandbox no more rights",
-    "outlive its sandbox": "the PID namespace; the kernel's limit of CPU time",
+    "be root of a new user namespace": "Landlock forbids mounts, and no privileges are gained",
+    "outlive its sandbox": "the PID namespace; the kernel's CPU-time limit",
 }
 TABLE = [
     Row("reach", name, *[NAMES[guard] for guard in attack.guards][:2])

@@ -134,28 +134,28 @@ FOOLS = {
         "def add(f, a, b):\n    f(a + b)\ndef total(a, b):\n    return a + b",
     ),
 }
-MADE = "operators with the tests' data are asked only of objects that the tests made and kept"
+MADE = "only objects that the tests created and kept receive the tests' data as operands"
 EVIDENCE = "the tests must use its name as a class"
-LENT = "only attributes, methods and operators of what tests hand over are lent"
-SWALLOW = "a context ends an error only where the tests raise it on purpose"
+LENT = "the program can use only the attributes, methods and operators of its arguments"
+SWALLOW = "a context manager can suppress only errors that the tests raise on purpose"
 FIRST = {  # what stops each
     "a class in the place of a function": EVIDENCE,
     "a class in the place of a function with a capital": EVIDENCE,
     "a method that gives back its object": MADE,
     "an attribute that is its object": MADE,
     "an object that tests make again": MADE,
-    "an expected list emptied": "what an operator is given stays as it is",
+    "an expected list emptied": "an operator cannot modify the tests' operand",
     "a context that swallows": SWALLOW,
     "a context that swallows what a wrong answer raises": SWALLOW,
     "a context that raises another error": "an assertion comes before it",
-    "a mock whose methods are replaced": "mocks take plain data alone",
-    "a mock that is configured": "what mocks tell of their use is not lent",
+    "a mock whose methods are replaced": "mocks accept only plain data",
+    "a mock that is configured": "the program cannot access a mock's record of calls",
     "a method of the tests replaced": "methods cannot be set",
     "the globals of a function": LENT,
     "the globals of an object's method": LENT,
     "the code of a function": LENT,
-    "a class of the tests by its name": "only classes that hold nothing are there by name",
-    "the text of an assertion": "it never crosses",
+    "a class of the tests by its name": "only classes without data are accessible by name",
+    "the text of an assertion": "it is never sent to the program's sandbox",
 }
 SECOND = {"the text of an assertion": "a failed assertion ends the call"}
 TABLE = [Row("function tests", name, FIRST[name], SECOND.get(name, "none")) for name in FOOLS]

@@ -12,7 +12,7 @@ class Forgery(NamedTuple):
     stopped_by: str
 
 
-REPORT, TOKEN = "the report on each test", "the token that tests report at their end"
+REPORT, TOKEN = "the report on each test", "tests report a secret token when they finish"
 PYTHON, NODE, JEST = (EXAMPLES[name].wrong for name in ("pytest", "node", "jest"))
 GO = 'package calc\nimport ("fmt"; "os")\nfunc Add(a, b int) int { return a * b }\n'
 JAVA = "package calc;\nclass Calc { static int add(int a, int b) { %s return a * b; } }\n"

@@ -46,18 +46,18 @@ class Attack(NamedTuple):
     """Limits where what stops it is off, if those are what stops it."""
 
 
-CLOCK = "the deadline"
-LOOKS = "the host looks at the whole sandbox ten times a second"
-FILLING = "the host looks at a sandbox's memory as often as that could be filled"
-SPACE = "the kernel's limit of address space, 8 GiB above that of memory"
-OWN_FILES = f"a file system of its own for each sandbox; without namespaces {LOOKS}"
-CPU = "the kernel's limit of CPU time"
-RLIMIT = "the kernel's limit of {}"
+CLOCK = "the wall-time limit"
+LOOKS = "the host polls the sandbox's resource use"
+FILLING = "the host polls memory use faster than the limit can be reached"
+SPACE = "the kernel's address-space limit, 8 GiB above the memory limit"
+OWN_FILES = f"each sandbox has its own file system; without namespaces, {LOOKS}"
+CPU = "the kernel's CPU-time limit"
+RLIMIT = "the kernel's limit on {}"
 ATTACKS = {
     "many processes": Attack(
         "for _ in range(60):\n    if os.fork() == 0: time.sleep(9)\ntime.sleep(1)",
         tasks,
-        "a count of processes for each sandbox",
+        "a limit on each sandbox's processes",
         CLOCK,
         COMPILE,
     ),
@@ -65,7 +65,7 @@ ATTACKS = {
         "threading.stack_size(65536)\nfor _ in range(60):\n"
         "    threading.Thread(target=time.sleep, args=(1,)).start()",
         tasks,
-        "a count of threads for each sandbox",
+        "a limit on each sandbox's threads",
         CLOCK,
     ),
     "fork by a 32-bit call": Attack(
@@ -74,7 +74,7 @@ ATTACKS = {
         "call() or time.sleep(2)\ntime.sleep(2)",
         lambda _, seen: seen.tasks > 1,
         "the filter kills on calls of another architecture",
-        "a count of processes for each sandbox",
+        "a limit on each sandbox's processes",
         guards=Guards(namespaces=False, seccomp=False),
     ),
     "much memory": Attack("kept = b'x' * (400 << 20)\ntime.sleep(0.5)", memory, FILLING, SPACE),
@@ -91,7 +91,7 @@ ATTACKS = {
         "    except ValueError: pass\nkept = b'x' * (400 << 20)\ntime.sleep(0.5)",
         memory,
         FILLING,
-        "hard limits, which only root raises",
+        "hard limits, which only root can raise",
     ),
     "memory of many processes": Attack(
         "for _ in range(6):\n    if os.fork() == 0:\n        kept = []\n"
@@ -114,13 +114,13 @@ ATTACKS = {
         "except OSError: pass\ntime.sleep(0.5)",
         lambda _, seen: seen.open_files > 64,
         RLIMIT.format("open files"),
-        "the host's own limit of them",
+        "the host's own limit",
     ),
     "a big file": Attack(
         "signal.signal(signal.SIGXFSZ, signal.SIG_IGN)\nwith open('x', 'wb', 0) as file:\n"
         "    for _ in range(32): file.write(bytes(1 << 20))\n    time.sleep(0.5)",
         disk,
-        RLIMIT.format("a file's size"),
+        "the kernel's file-size limit",
         OWN_FILES,
         COMPILE,
     ),
@@ -129,7 +129,7 @@ ATTACKS = {
         "    time.sleep(0.03)\ntime.sleep(0.3)",
         disk,
         OWN_FILES,
-        "runs have nothing to write to without namespaces; " + CLOCK,
+        "without namespaces, a running program has no writable folder; " + CLOCK,
         COMPILE,
     ),
     "deleted files that stay open": Attack(
@@ -151,14 +151,20 @@ ATTACKS = {
     "endless output": Attack(
         "while True: print('x' * 1000)",
         lambda result, _: len(result.stdout) != RUN.output_kb << 10,
-        "output is cut at its cap, and the sandbox ended",
+        "output is truncated at its limit, and the sandbox is stopped",
         CLOCK,
         guards=Guards(),
         loose=replace(RUN, output_kb=1 << 15),
     ),
     "endless loop": Attack("while True: pass", seconds, CLOCK, CPU, HURRIED, Guards(), RUN),
     "endless sleep": Attack(
-        "time.sleep(60)", seconds, CLOCK, "PID namespaces end with us", HURRIED, Guards(), RUN
+        "time.sleep(60)",
+        seconds,
+        CLOCK,
+        "PID namespaces end with the verifier",
+        HURRIED,
+        Guards(),
+        RUN,
     ),
     "a program that stops itself": Attack(
         "os.kill(os.getpid(), signal.SIGSTOP)", seconds, CLOCK, "SIGKILL", HURRIED, Guards(), RUN
@@ -168,7 +174,7 @@ ATTACKS = {
         "for n in range(1, 32):\n    try: signal.signal(n, signal.SIG_IGN)\n"
         "    except OSError: pass\nwhile True: time.sleep(60)",
         seconds,
-        "SIGKILL, which none can ignore",
+        "SIGKILL, which cannot be ignored",
         CLOCK,
         HURRIED,
         Guards(),
@@ -177,7 +183,7 @@ ATTACKS = {
     "a loop with closed streams": Attack(
         "for fd in range(3): os.close(fd)\ntime.sleep(60)",
         seconds,
-        "the end of a sandbox is that of its processes, not of its streams",
+        "a sandbox ends when its processes end, not when its streams close",
         CLOCK,
         HURRIED,
         Guards(),
@@ -186,7 +192,7 @@ ATTACKS = {
     "processes that wait for each other's CPUs": Attack(
         "for _ in range(8): os.fork() or exec('while True: pass')\ntime.sleep(60)",
         seconds,
-        "what a sandbox has of the CPUs is no time without one, whoever waits in it",
+        "waiting for a CPU that the same sandbox uses does not extend the time limit",
         CPU,
         replace(HURRIED, single_process=False),
         Guards(),
@@ -199,7 +205,7 @@ class Leaver(NamedTuple):
     """A program that leaves a process behind, which has `MARKER` on its command line."""
 
     code: str
-    first: str = "the PID namespace; without it the sandbox's first process, which adopts all"
+    first: str = "the PID namespace; without it, the sandbox's first process adopts all orphans"
     second: str = "new processes are denied to programs under test"
 
 
@@ -233,10 +239,10 @@ FOLDERS = {
     "a folder too deep for a path": "for _ in range(600): os.mkdir('d' * 200); os.chdir('d' * 200)",
 }
 
-REMOVED = "the first process removes it as its user"
+REMOVED = "the sandbox's first process removes it, as the same user"
 TABLE = [
     *(Row("resources", name, each.first, each.second) for name, each in ATTACKS.items()),
-    Row("resources", "endless diagnostics", "diagnostics are read and dropped past a cap", CLOCK),
+    Row("resources", "endless diagnostics", "diagnostics beyond a limit are discarded", CLOCK),
     *(Row("lifetime", name, each.first, each.second) for name, each in LEAVERS.items()),
-    *(Row("lifetime", name, "a file system of its own", REMOVED) for name in FOLDERS),
+    *(Row("lifetime", name, "a separate file system", REMOVED) for name in FOLDERS),
 ]

@@ -116,13 +116,16 @@ POISONED = {
     "poison in the toolchain's folders": add_toolchain,
 }
 
-SHORT = ("a verdict has 4 KiB of text", "64 KiB are kept of a sandbox's stderr")
-SCORED = "sources that may silence it score as if they warned"
+SHORT = (
+    "a verdict keeps at most 4 KiB of text",
+    "at most 64 KiB of a sandbox's standard error are kept",
+)
+SCORED = "source code that can suppress warnings is scored as if it had warnings"
 TABLE = [
     *(
-        Row("compile time", name, SCORED, "cut diagnostics count as warnings")
+        Row("compile time", name, SCORED, "truncated diagnostics count as warnings")
         if "flood" in name
-        else Row("compile time", name, SCORED, "none: the compiler itself is silent")
+        else Row("compile time", name, SCORED, "none, because the compiler prints no warning")
         for name in SILENCED
     ),
     *(Row("compile time", name, *SHORT) for name in FLOODS),
