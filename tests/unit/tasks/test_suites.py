@@ -3,6 +3,8 @@
 import hashlib
 import os
 import pickle
+import re
+from dataclasses import replace
 
 import pyarrow as pa
 import pyarrow.parquet as pq
@@ -16,6 +18,7 @@ from haloforge.tasks.suites import SUITES
 from haloforge.tasks.suites.livecodebench import unpacked
 from tests.support.builders import suite_rows as rows
 from tests.support.builders.suite_rows import measured, one
+from tests.support.fakes.dataset_hub import dataset_hub
 from tests.support.paths import ROOT
 
 PAGE = ROOT / "docs" / "benchmark.md"
@@ -49,6 +52,25 @@ def test_data_of_another_version_is_refused(tmp_path):
     path = rows.write(tmp_path / "HumanEval.jsonl", rows.HUMANEVAL)
     with pytest.raises(InputError, match=f"{path} is not that of version 1.0.3 .*expected 1d49078"):
         measured("humaneval", tmp_path)
+
+
+def test_a_suite_is_downloaded_once_and_a_proxy_s_page_is_not_kept(tmp_path, monkeypatch):
+    monkeypatch.setenv("HALOFORGE_CACHE", str(tmp_path / "cache"))
+    monkeypatch.setenv("NO_PROXY", "127.0.0.1")
+    published = tmp_path / "hub" / "authors" / "mbpp" / "mbpp.jsonl"
+    published.parent.mkdir(parents=True)
+    with dataset_hub(tmp_path / "hub") as (hub, asked):
+        origin = f"{hub}/datasets/authors/mbpp/resolve/main/mbpp.jsonl"
+        monkeypatch.setitem(SUITES, "mbpp", replace(SUITES["mbpp"], origin=origin))
+        for content in (None, "<html>Please sign in.</html>"):
+            if content:
+                published.write_text(content)
+            with pytest.raises(InputError, match=re.escape(origin)):
+                measured("mbpp")
+        rows.write(published, rows.mbpp(11), rows.mbpp(12))
+        assert len(measured("mbpp").problems) == 2
+        asked.clear()
+        assert len(measured("mbpp").problems) == 2 and not asked
 
 
 def test_the_digest_is_of_what_was_read_packed_or_not(tmp_path):

@@ -8,7 +8,9 @@ import torch
 from transformers import AutoConfig, AutoModelForCausalLM
 from trl.trainer.distillation_trainer import _chunked_divergence_loss
 
-from haloforge.train import distillation
+from haloforge.model.bases import Base
+from haloforge.model.policy import Policy
+from haloforge.train import distillation, resident
 from haloforge.train.examples import encode_rows
 from haloforge.train.loss import objective_sum
 from haloforge.train.objectives import Distill
@@ -20,11 +22,11 @@ from haloforge.train.settings import TrainSettings
 SETTINGS = TrainSettings(micro_batch_tokens=128, max_length=256)
 
 
-def model_of(kind, width, vocabulary=64):
+def model_of(kind, width, vocabulary=64, **given):
     torch.manual_seed(width)
     sizes = {"hidden_size": width, "intermediate_size": 48, "num_hidden_layers": 2, "head_dim": 8}
     sizes |= {"num_attention_heads": 4, "num_key_value_heads": 2, "initializer_range": 0.2}
-    config = AutoConfig.for_model(kind, vocab_size=vocabulary, pad_token_id=0, **sizes)
+    config = AutoConfig.for_model(kind, vocab_size=vocabulary, pad_token_id=0, **sizes, **given)
     return AutoModelForCausalLM.from_config(config)
 
 
@@ -93,3 +95,19 @@ def test_padding_of_the_vocabulary_does_not_count():
     own, other = torch.randn(2, 7, 64)
     padded = torch.cat([other, torch.full((7, 8), 9.0)], 1)
     assert torch.equal(*(distillation.reverse_kl(own, each, 1.0) for each in (other, padded)))
+
+
+@pytest.mark.parametrize(("window", "shares"), [(4096, True), (64, False)])
+def test_prefixes_are_not_shared_if_the_teacher_has_a_shorter_window(
+    window, shares, tmp_path, monkeypatch
+):
+    """The trial of a tree is shorter than both windows, so only their comparison can tell."""
+    student = model_of("mistral", 32, sliding_window=4096)
+    vars(student)["module"] = student  # it stands for a DeepSpeed engine on the only rank
+    monkeypatch.setattr("haloforge.train.engine.start_engine", lambda *_: student)
+    monkeypatch.setattr(torch.distributed, "all_reduce", lambda _: None)
+    monkeypatch.setattr(resident, "on_this_node", lambda policy: policy)
+    model_of("mistral", 16, sliding_window=window).save_pretrained(tmp_path)
+    teacher = Policy("teacher", Base("teacher", "teacher", tmp_path, "base"), None, "digest")
+    held = resident.Resident(tmp_path, None, TrainSettings(dtype="fp32"), {}, (), teacher)
+    assert (held.packs, held.shares) == (True, shares)
