@@ -31,7 +31,8 @@ class ProblemCounts(Row):
     the problem has tests; `runs`: verdicts say whether programs ran. `base_passed` passed the tests
     of the set that this one extends. `month` is that of publication. With later attempts `repaired`
     counts the samples that were right in any, `tokens` those generated for the samples, and
-    `repair_tokens` those for the attempts after them. `trivial` is None in older results.
+    `repair_tokens` those for the attempts after them. `nontrivial` counts the samples that compile
+    and are not trivial. It is None, like `trivial`, in older results.
     """
 
     group: str
@@ -53,6 +54,7 @@ class ProblemCounts(Row):
     tokens: NonNegativeInt = 0
     repair_tokens: NonNegativeInt = 0
     trivial: NonNegativeInt | None = None
+    nontrivial: NonNegativeInt | None = None
 
     @model_validator(mode="after")
     def _within(self) -> "ProblemCounts":
@@ -123,7 +125,8 @@ class Result(Row):
 
     `measures` has estimates over problems: compile_rate, trivial_rate and run_rate (the fraction of
     samples that compile, that are trivial, and that run without a crash), compile@k, and with tests
-    pass@k, raw_pass@k and, if a suite extends another, base_pass@k. `breakdowns` has them by
+    pass@k, raw_pass@k and, if a suite extends another, base_pass@k. Without tests it has
+    nontrivial_rate, the fraction that compile and are not trivial. `breakdowns` has them by
     difficulty, tag, language and month.
     `shares` are the fractions of judged samples without code, cut off, timed out, or
     trivial. `infra_errors` counts samples that could not be judged, which makes the result
@@ -192,6 +195,11 @@ def problem_values(
         "compile_rate": {name: c.compiled / c.n for name, c in problems.items() if c.n},
         "trivial_rate": {
             name: c.trivial / c.n for name, c in problems.items() if c.n and c.trivial is not None
+        },
+        "nontrivial_rate": {
+            name: c.nontrivial / c.n
+            for name, c in problems.items()
+            if c.n and not c.tested and c.nontrivial is not None
         },
         "run_rate": {name: c.ran / c.n for name, c in problems.items() if c.n and c.runs},
     }

@@ -144,9 +144,11 @@ def count_samples(
     reader = AnswerReader(problems, settings.verify)
     for row in judged:
         verdict, count = row.verdict, counts[row.verdict["problem_id"]]
+        trivial = False
         if verdict["outcome"] not in (Outcome.PASSED, Outcome.INFRA_ERROR):
             place = places[verdict["problem_id"]]
-            count["trivial"] += reader.read(row.sample, verdict["outcome"], place, verdict).trivial
+            trivial = reader.read(row.sample, verdict["outcome"], place, verdict).trivial
+            count["trivial"] += trivial
         if verdict["raw_outcome"] not in (None, Outcome.INFRA_ERROR):
             count["raw_n"] += 1
             count["raw_passed"] += verdict["raw_outcome"] == Outcome.PASSED
@@ -154,6 +156,7 @@ def count_samples(
         if verdict["outcome"] != Outcome.INFRA_ERROR:
             count["n"] += 1
             count["compiled"] += verdict["compiled"]
+            count["nontrivial"] += verdict["compiled"] and not trivial
             count["ran"] += verdict["ran"]
             count["passed"] += verdict["outcome"] == Outcome.PASSED
             count["base_passed"] += extends and verdict["tests_passed"] > 0
@@ -164,7 +167,7 @@ def count_samples(
         count["repaired"] += row.verdict["outcome"] == Outcome.PASSED
         count["repair_tokens"] += row.sample["num_tokens"]
     numbers = ["n", "compiled", "ran", "passed", "raw_n", "raw_passed", "infra"]
-    numbers += ["tokens", "repair_tokens", "trivial"]
+    numbers += ["tokens", "repair_tokens", "trivial", "nontrivial"]
     if later is not None:
         for count in counts.values():
             count["repaired"] += count["passed"]

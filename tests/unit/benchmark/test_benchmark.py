@@ -132,7 +132,17 @@ def test_what_cannot_run_has_no_run_rate_and_no_pass():
     found = score(
         POLICY, problems(2), [judged(0, 0, "compiled"), judged(1, 0, "compiled")], settings
     )
-    assert set(found.measures) == {"compile_rate", "trivial_rate", "compile@1"}
+    assert set(found.measures) == {"compile_rate", "trivial_rate", "nontrivial_rate", "compile@1"}
+
+
+def test_without_tests_an_empty_program_does_not_count_as_nontrivial():
+    untested = [Problem(problem_id=f"p{i}", prompt="?", language="cpp") for i in range(2)]
+    rows = [judged(0, 0, "compiled"), judged(0, 1, "compiled", text=EMPTY)]
+    rows += [judged(1, 0, "compile_error"), judged(1, 1, "compile_error", text=EMPTY)]
+    found = score(POLICY, untested, rows, SETTINGS)
+    assert found.values["compile_rate"] == {"p0": 1.0, "p1": 0.0}
+    assert found.values["nontrivial_rate"] == {"p0": 0.5, "p1": 0.0}
+    assert "nontrivial_rate" not in result(rows).measures, "with tests, pass@k says more"
 
 
 def test_raw_scores_stand_beside_the_others():
