@@ -1,5 +1,6 @@
 """Serving from the command line: until the command ends, or detached from it."""
 
+import logging
 import socket
 import time
 from contextlib import suppress
@@ -28,6 +29,8 @@ def run_app(session: Session, detach: bool = False) -> None:
     ResourceError where it does not fit or does not start."""
     settings, report = session.settings, session.report
     loggers_to_files()  # those of Ray Serve, which was imported since
+    # Importing ray.serve.llm makes the root logger print every library's INFO records as JSON.
+    logging.getLogger().setLevel(logging.WARNING)
     if detach and session.private:
         raise InputError("--detach needs a cluster that stays: give --address")
     catalogue = Catalogue(settings.serve.models)
