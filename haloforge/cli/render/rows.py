@@ -19,7 +19,7 @@ from haloforge.console.names import plural
 from haloforge.console.sanitize import one_line, visible
 from haloforge.data.prepare import Preview
 from haloforge.data.show import Shown, num_tests
-from haloforge.data.split import Part
+from haloforge.data.split import NO_DIFFICULTY, Part
 from haloforge.tasks.conversations import turns_of
 from haloforge.tasks.problems import untested_warning
 
@@ -60,6 +60,8 @@ def print_preview(console: Console, seen: Preview) -> None:
 def print_parts(console: Console, parts: Sequence[Part]) -> None:
     """One line for each part: its rows, its problems, and its rows by difficulty."""
     totals = sum((part.difficulties for part in parts), Counter())
+    if set(totals) == {NO_DIFFICULTY}:
+        totals.clear()
     named = [name for name, _ in totals.most_common(_SHOWN_NAMES)]
     others = len(totals) - len(named)
     table = [["part", "rows", "problems", *named, *([f"{others} others"] if others else [])]]

@@ -110,7 +110,7 @@ def write_report(path: Path | Outputs, told: Findings) -> None:
 def print_findings(told: Findings) -> None:
     """Prints the report as tables."""
     console = Console(highlight=False)
-    table = Table("", "kind", "rows", "what it is")
+    table = Table("", "kind", "rows", "meaning")
     examples = []
     for title in ("fault", "warning"):
         for kind, entry in told[f"{title}s"].items():

@@ -32,19 +32,19 @@ class Kind(StrEnum):
     meaning: str
 
     JSON = "json", "not a JSON object"
-    SCHEMA = "schema", "a field is missing, unknown or of another type"
-    CHATML = "chatml", "ChatML that is not balanced, or says other than 'messages'"
-    ROLES = "roles", "turns out of order, or not ended as they must"
+    SCHEMA = "schema", "a field is missing, unknown or of the wrong type"
+    CHATML = "chatml", "its ChatML is unbalanced, or differs from 'messages'"
+    ROLES = "roles", "its turns are out of order, or end with the wrong role"
     EMPTY = "empty", "a turn without text"
     HUGE = "huge", "more tokens than --max-tokens"
-    PROBLEM_ID = "problem_id", "the id of an earlier problem, which asks something else"
+    PROBLEM_ID = "problem_id", "an earlier problem has the same id and another prompt"
     DUPLICATE = (
         "duplicate",
-        "the same as an earlier row (of problems: the same prompt and language)",
+        "the same as an earlier row (for problems, in prompt and language)",
     )
-    REFERENCE = "reference", "its reference fails its own tests, or they are at fault"
-    CONTAMINATED = "contaminated", "holds a task of a benchmark"
-    NEAR_DUPLICATE = "near_duplicate", "very like an earlier row"
+    REFERENCE = "reference", "its reference fails its tests, or the tests are broken"
+    CONTAMINATED = "contaminated", "contains a problem of a benchmark"
+    NEAR_DUPLICATE = "near_duplicate", "very similar to an earlier row"
     UNJUDGED = "unjudged", "a reference could not be judged"
     WEAK_TESTS = "weak_tests", "an empty or a constant program passes its tests"
     VISIBLE_TESTS = "visible_tests", "its prompt shows all its tests"
