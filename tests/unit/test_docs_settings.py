@@ -1,13 +1,16 @@
 """The settings, configurations, recipes and data sets that the pages name are the real ones."""
 
 import re
+from pathlib import Path
 
 import pytest
 
 from haloforge.config import RECIPES, Settings, by_dotted_name, load_settings
+from haloforge.plan.fit import plan
 from haloforge.raft.derived import raft_sampling
 from haloforge.train.objectives import Grpo, find_objective
 from tests.support.paths import ROOT
+from tests.support.runs import jsonl
 
 DOCS = ROOT / "docs"
 KNOWN = set(by_dotted_name(Settings().model_dump()))
@@ -39,7 +42,7 @@ def test_the_values_in_those_tables_are_accepted():
         load_settings(assignments=[assignment, *teacher])
 
 
-@pytest.mark.parametrize("page", ["pipeline.md", "trl-verl.md"])
+@pytest.mark.parametrize("page", ["pipeline.md", "trl-verl.md", "tutorial-own-problems.md"])
 def test_the_configurations_load(page, tmp_path):
     configurations = blocks(page, "yaml")
     assert configurations
@@ -59,6 +62,24 @@ def test_the_custom_objective_loads_and_overrides_only_what_exists(tmp_path):
 def test_every_recipe_is_listed():
     listed = re.findall(r"^\| \[`recipe/([\w-]+)`\]", (DOCS / "pipeline.md").read_text(), re.M)
     assert sorted(listed) == sorted(path.stem for path in RECIPES.glob("*.yaml"))
+
+
+@pytest.mark.parametrize(("gpus", "column"), [(8, 3), (1, 4)])
+def test_the_hours_in_the_cpp_tutorial_are_those_of_plan(gpus, column, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    settings = load_settings(Path("recipe/cpp-qwen"), {"plan.gpus_per_node": gpus})
+    sft, raft, benchmark = settings.sft, settings.raft, settings.benchmark
+    files = {sft.data: sft.limit, raft.prompts: raft.limit, benchmark.prompts: benchmark.limit}
+    for name, count in files.items():  # the hours depend only on the numbers of rows
+        Path(name).parent.mkdir(parents=True, exist_ok=True)
+        jsonl(Path(name), ({"prompt": f"{name} {n}", "completion": "x"} for n in range(count)))
+    planned = plan(settings)
+    hours = {stage.name.split()[0]: stage.times * stage.hours for stage in planned.stages}
+    hours["total"] = sum(hours.values())
+    rows = re.findall(r"^\|.*\d \|$", (DOCS / "tutorial-cpp.md").read_text(), re.M)
+    cells = [[cell.strip() for cell in row.split("|")] for row in rows]
+    assert not planned.misfits
+    assert {row[1]: row[column] for row in cells} == {k: f"{v:.1f}" for k, v in hours.items()}
 
 
 def test_every_data_set_is_listed():

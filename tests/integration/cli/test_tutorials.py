@@ -1,0 +1,105 @@
+"""The commands of each tutorial as they are written, in an empty folder and with a tiny model."""
+
+import json
+import os
+import re
+import shlex
+import subprocess
+import sys
+
+import pyarrow as pa
+import pyarrow.parquet as pq
+import pytest
+
+from haloforge.benchmark.results import read_result
+from tests.support.builders.set_rows import COTS
+from tests.support.builders.tiny import make_scripted_model
+from tests.support.fakes.dataset_hub import dataset_hub
+from tests.support.paths import ROOT
+from tests.support.servers.serving import served
+
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
+CPP, OWN = ((ROOT / "docs" / f"tutorial-{n}.md").read_text() for n in ("cpp", "own-problems"))
+SMALL = (
+    *("rollout.engine=transformers", "rollout.max_tokens=16", "rollout.max_model_len=512"),
+    *("train.max_length=512", "train.workers=1", "rollout.engines=1", "ray.num_cpus=2"),
+    "benchmark.resamples=100",
+    "rollout.dtype=float32",  # in bf16 the engines would restart for so small an update
+)
+BASES = ("smollm2-135m", "Qwen/Qwen2.5-Coder-7B-Instruct")
+
+
+def commands(text, program="halo-forge"):
+    lines = re.findall(rf"^ {{4}}{program} (.*)$", text.replace("\\\n", ""), re.M)
+    return [shlex.split(line) for line in lines]
+
+
+def follow(steps, folder, model, **environment):
+    """Runs the commands in `folder`, with `model` in place of the tutorial's."""
+    for words in steps:
+        words = [str(model) if word in BASES else word for word in words]
+        settings = () if words[0] in ("data", "plan") else SMALL
+        if settings and "--model" not in words and "--checkpoint" not in words:
+            settings += (f"model={model}",)
+        done = subprocess.run(
+            [sys.executable, "-m", "haloforge", *words, *(f"--set={each}" for each in settings)],
+            cwd=folder,
+            env={**os.environ, **environment},
+            capture_output=True,
+            text=True,
+            timeout=800,
+        )
+        assert done.returncode == 0, f"{words}: {done.stderr}"
+
+
+def results(folder):
+    return [read_result(path) for path in sorted(folder.glob("*/results.json"))]
+
+
+@pytest.mark.parametrize(
+    ("heading", "run", "scores"),
+    [("On a CPU", "raft", "cpp-benchmark"), ("On GPUs", "qwen-raft", "qwen-benchmark")],
+)
+def test_cpp_from_the_hub_to_three_compared_models(heading, run, scores, tmp_path):
+    # The first program passes the tests of COTS, and the second does not compile.
+    start = "```cpp\n#include <iostream>\nint main() { int n; std::cin >> n; std::cout << "
+    model = make_scripted_model(tmp_path / "tiny", start, ["2 * n; }\n```", "2 * m; }\n```"])
+    place = tmp_path / "hub" / "open-r1" / "codeforces-cots" / "solutions_decontaminated"
+    place.mkdir(parents=True)
+    names = [f"{contest}/A" for contest in range(16)]
+    rows = [COTS | {"id": n, "aliases": [n], "description": f"Double {n}."} for n in names]
+    pq.write_table(pa.Table.from_pylist(rows), place / "train-0.parquet")
+
+    section = CPP.partition(f"\n## {heading}\n")[2].partition("\n## ")[0]
+    with dataset_hub(tmp_path / "hub") as (hub, _):
+        stand_in = {"HF_ENDPOINT": hub, "HF_HOME": str(tmp_path / "home"), "NO_PROXY": "127.0.0.1"}
+        follow(commands(section), tmp_path, model, **stand_in)
+
+    cycles = json.loads((tmp_path / "models" / run / "raft_statistics.json").read_text())
+    assert len(cycles) == 5 and all(cycle["training"]["rows"] for cycle in cycles)
+    measured = results(tmp_path / "runs" / scores)
+    assert len({each.policy for each in measured}) == 3
+    assert all({"run_rate", "pass@1"} <= set(each.measures) for each in measured)
+
+
+def test_own_problems_from_a_file_to_a_served_model(tmp_path):
+    # It solves the problems of one group, and the references teach the others.
+    answer = "```python\ndef pick(numbers):\n    return [x for x in numbers if x > "
+    model = make_scripted_model(tmp_path / "tiny", answer, ["3]\n```", "5]\n```"])
+    for language, name in (("python", "make_problems.py"), ("yaml", "my.yaml")):
+        [text] = re.findall(rf"^```{language}\n(.*?)^```", OWN.split("````")[0], re.S | re.M)
+        (tmp_path / name).write_text(text)
+    [script] = commands(OWN, "python")
+    subprocess.run([sys.executable, *script], cwd=tmp_path, check=True)
+
+    doctor, *steps, serve = commands(OWN)
+    assert doctor == ["doctor"] and serve[:2] == ["serve", "--model"]
+    follow(steps, tmp_path, model)
+    assert len({each.policy for each in results(tmp_path / "runs" / "mine")}) == 2
+
+    [(address, *request)] = commands(OWN, "curl")
+    with served(serve[2:], tmp_path / "log", "rollout.kv_cache_gb=0.1", folder=tmp_path) as server:
+        address = address.replace("http://127.0.0.1:8000/v1", server.address)
+        reply = subprocess.check_output(["curl", "--noproxy", "127.0.0.1", address, *request])
+    assert json.loads(reply)["model"].split(":")[1] == "cycle_2_final"
+    assert "def pick" in json.loads(reply)["choices"][0]["message"]["content"]
