@@ -7,7 +7,6 @@ model: smollm2-135m
 output: runs/mbpp
 rollout:
   max_tokens: 192
-  max_model_len: 1024
 verify:
   run_wall_s: 3
 train:

@@ -103,11 +103,16 @@ def with_protocol(settings: "Settings") -> "Settings":
 
 
 def with_long_context(settings: "Settings", measured: "Iterable[Settings]") -> "Settings":
-    """`settings` with engines whose context holds the answers of all benchmarks `measured`, unless
-    the user set its length."""
-    longest = max((with_protocol(each).rollout.max_tokens for each in measured), default=0)
+    """`settings` with engines whose context holds the prompts and answers of all benchmarks
+    `measured`, unless the user set its length."""
     rollout = settings.rollout
-    if "max_model_len" in rollout.model_fields_set or 2 * longest <= rollout.max_model_len:
+
+    def needs_more(each: "Settings") -> bool:
+        suite = suite_of(each.benchmark.prompts)
+        has_long_prompt = bool(suite and suite.long_prompts) and each.benchmark.limit is None
+        return has_long_prompt or 2 * with_protocol(each).rollout.max_tokens > rollout.max_model_len
+
+    if "max_model_len" in rollout.model_fields_set or not any(map(needs_more, measured)):
         return settings
     longer = rollout.model_copy(update={"max_model_len": max(LONG_CONTEXT, rollout.max_model_len)})
     return settings.model_copy(update={"rollout": longer})

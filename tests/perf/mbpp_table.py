@@ -22,6 +22,7 @@ from haloforge.runtime.session import Session
 from haloforge.stages.sft import sft
 from haloforge.store.layout import COMMITS
 from haloforge.store.shards import generated_tokens
+from haloforge.tasks.measured import with_long_context
 
 ON_ITS_OWN = ("raft.objective=raft", "raft.samples_per_prompt=4", "raft.temperature=0.7")
 ON_ITS_OWN += ("raft.keep_top_percent=1", "raft.max_per_problem=1")
@@ -55,6 +56,7 @@ def trained(session, method, output):
 def main(folder, methods, seed, suite, assignments):
     data = str(folder / "mbpp.jsonl")
     flags = {"seed": seed, "raft.prompts": data, "benchmark.prompts": f"suite/{suite}"}
+    official = load_settings(None, {"benchmark.prompts": f"suite/{suite}"})
     results = {}
     for method in ("base", *(methods or METHODS)):
         recipe = load_settings(Path("recipe/mbpp"))
@@ -62,12 +64,11 @@ def main(folder, methods, seed, suite, assignments):
         given = (*METHODS.get(method, ()), *assignments)
         settings = load_settings(Path("recipe/mbpp"), flags, given)
         name = f"{method}-{seed}" if method in METHODS else method
-        with Session(settings) as session:
+        with Session(with_long_context(settings, [official])) as session:
             if method in METHODS:
                 policy = trained(session, method, folder / name)
             else:
                 policy = session.policy(settings.raft.teacher if method == "teacher" else None)
-            official = load_settings(None, {"benchmark.prompts": f"suite/{suite}"})
             results[name] = benchmark(session, policy, folder / suite / name, settings=official)
     print(comparison_table(compare(results), whole=True))
 

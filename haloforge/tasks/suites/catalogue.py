@@ -43,6 +43,8 @@ class Suite:
     """The field with a problem's date, in ISO 8601."""
     protocol: Protocol | None = None
     """The official one; None where there is only haloforge's own."""
+    long_prompts: bool = False
+    """Whether a prompt exceeds the default of `rollout.max_model_len`."""
 
     @property
     def download(self) -> str | None:
@@ -78,6 +80,7 @@ _MBPP = Suite(
         limits="verify.run_wall_s for all tests",
         max_tokens=256,
     ),
+    long_prompts=True,  # the asserts of task 493 have 3,700 tokens
 )
 
 
@@ -140,6 +143,7 @@ _ALL = (
         title="MBPP, validation split",
         version="full, tasks 511 to 600",
         adapt=partial(mbpp, ids=VALIDATION_IDS),
+        long_prompts=False,
     ),
     Suite(
         name="mbpp-plus",

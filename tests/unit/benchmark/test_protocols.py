@@ -1,6 +1,7 @@
 """A suite is measured as the harness whose figures others publish, but for what the user sets."""
 
 import json
+from pathlib import Path
 
 import pytest
 
@@ -62,6 +63,15 @@ def test_engines_have_room_for_long_answers():
     assert with_long_context(settings, [short, long]).rollout.max_model_len == 8192
     given = load_settings(None, {"rollout.max_model_len": 4096})
     assert with_long_context(given, [long]) is given
+
+
+def test_engines_have_room_for_the_longest_prompt_of_mbpp():
+    settings, test_split = load_settings(None), settings_of("mbpp")
+    assert with_long_context(settings, [test_split]).rollout.max_model_len == 8192
+    assert with_long_context(settings, [settings_of("mbpp-validation")]) is settings
+    for recipe in ("mbpp", "mbpp-qwen"):
+        given = load_settings(Path(f"recipe/{recipe}"))
+        assert with_long_context(given, [given]).rollout.max_model_len == 8192
 
 
 def test_the_function_starts_engines_with_that_room(tmp_path, monkeypatch):
