@@ -61,6 +61,7 @@ def cycle(pool, settings, samples, run):
         placement=SimpleNamespace(gpus_per_engine=0.0),
         report=report,
         observer=observer,
+        verifier_pool=None,
         engines=lambda _: pool,
     )
     observer.enter(run, "raft", settings.model_dump(mode="json"))

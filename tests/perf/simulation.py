@@ -190,6 +190,7 @@ def simulate(
         placement=SimpleNamespace(gpus_per_engine=0.0),
         report=Report(),
         observer=unobserved(),
+        verifier_pool=None,
         engines=lambda _: pool,
     )
     patched = sampling
@@ -273,6 +274,7 @@ def committing(samples=40 * 4096, tokens=_ANSWER_TOKENS):
         placement=SimpleNamespace(gpus_per_engine=0.0),
         report=Report(),
         observer=unobserved(),
+        verifier_pool=None,
         engines=lambda _: pool_of([None]),
     )
     shape = Sampling(temperature=0.7, top_p=1.0, max_tokens=tokens, stop_at_fence=True)

@@ -23,7 +23,7 @@ CPP, OWN = ((ROOT / "docs" / f"tutorial-{n}.md").read_text() for n in ("cpp", "o
 SMALL = (
     *("rollout.engine=transformers", "rollout.max_tokens=16", "rollout.max_model_len=512"),
     *("train.max_length=512", "train.workers=1", "rollout.engines=1", "ray.num_cpus=2"),
-    "benchmark.resamples=100",
+    *("benchmark.resamples=100", "rollout.kv_cache_gb=0.1"),
     "rollout.dtype=float32",  # in bf16 the engines would restart for so small an update
 )
 BASES = ("smollm2-135m", "Qwen/Qwen2.5-Coder-7B-Instruct")
@@ -39,7 +39,7 @@ def follow(steps, folder, model, **environment):
     for words in steps:
         words = [str(model) if word in BASES else word for word in words]
         settings = () if words[0] in ("data", "plan") else SMALL
-        if settings and "--model" not in words and "--checkpoint" not in words:
+        if settings and "--model" not in words:
             settings += (f"model={model}",)
         done = subprocess.run(
             [sys.executable, "-m", "haloforge", *words, *(f"--set={each}" for each in settings)],

@@ -98,7 +98,7 @@ def test_split_show_and_prompts(data, tmp_path):
     shown = data("show", tmp_path / "prompts.jsonl", "--rows", "2")
     assert shown.returncode == 0, shown.stderr
     assert shown.stdout.count("-- user") == 2
-    for expected in ("Distributions: all rows", "tokens  least", "language", "judge", "easy "):
+    for expected in ("Distributions: all rows", "tokens  min", "language", "judge", "easy "):
         assert expected in shown.stdout
     assert "\x1b" not in shown.stdout
 
@@ -144,7 +144,7 @@ def test_that_nothing_is_tested_is_said_before_engines_start(
     settings = load_settings(None, {"ray.address": local_ray}, ())
     session, said = Session(settings), list[str]()
     monkeypatch.setattr(session, "engines", no_engines)
-    monkeypatch.setattr(session.report, "say", said.append)
+    monkeypatch.setattr(session.report, "point_to", said.append)
     path = jsonl(tmp_path / "p.jsonl", [{"prompt": "x"}])
     tested = {"prompt": "x", "language": "python", "tests": [{"stdin": "", "stdout": "1"}]}
     for problems in (read_problems(str(path)), read_problems(str(jsonl(path, [tested])))):

@@ -93,6 +93,8 @@ def run(tmp_path_factory):
         report=report,
         observer=observer,
         fleet=Fleet(1, 2, 0.5),
+        verifier_pool=None,
+        trainer_pool=None,
         first_token_at=lambda policy: None,
         check_memory=lambda policy, *parts: None,
         tokenizer=lambda base: AutoTokenizer.from_pretrained(base.path),

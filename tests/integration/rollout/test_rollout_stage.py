@@ -215,6 +215,7 @@ def test_every_sample_is_judged_or_given_up_and_those_again_the_next_time(
         fleet=Fleet(1, 2, 0.5),
         report=Report(),
         observer=unobserved(),
+        verifier_pool=None,
         engines=lambda _: pool_of([fencing]),
     )
     policy = SimpleNamespace(probe=None)

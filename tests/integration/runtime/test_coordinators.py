@@ -63,6 +63,7 @@ def test_one_is_lost_and_no_sample_is(tmp_path, monkeypatch):
         placement=SimpleNamespace(gpus_per_engine=0.0),
         report=Report(),
         observer=observer,
+        verifier_pool=None,
         engines=lambda _: pool,
     )
     try:
