@@ -342,7 +342,8 @@ class Observer:
         its folder."""
         if self._run is None:
             return
-        record = {"state": state, **self._place(), "at": round(time.time(), 2)}
+        # Not rounded: a time before the lock was taken would mean that the run has been resumed.
+        record = {"state": state, **self._place(), "at": time.time()}
         record["message"] = redacted(message)
         with self._harmless("the run's state is not kept"):
             write(self._run / layout.LOGS / layout.STATE, json.dumps(record) + "\n")
