@@ -1,4 +1,5 @@
-# Qwen2.5-Coder-1.5B learns MBPP from the 7B model by on-policy distillation, on one GPU of 48 GB.
+# Qwen2.5-Coder-1.5B learns MBPP from its own correct completions and those of the 7B model, on one
+# GPU of 48 GB.
 # Not tested on GPUs. Tune it on suite/mbpp-validation, and not on the test problems.
 #
 #   halo-forge data prepare --dataset mbpp --for problems --no-test --output data/mbpp.jsonl
@@ -14,12 +15,13 @@ sft:
   data: null
 raft:
   prompts: data/mbpp.jsonl
-  objective: distill
   teacher: Qwen/Qwen2.5-Coder-7B-Instruct
   cycles: 55  # five epochs
   problems_per_cycle: 32
-  samples_per_prompt: 4  # this, the temperature and the rate are those of Tinker's recipe
-  temperature: 1.0
+  samples_per_prompt: 4
+  temperature: 0.7
+  keep_top_percent: 1.0
+  max_per_problem: 1
   learning_rate: 1.0e-4
   keep_adapters: 2
 benchmark:

@@ -1,5 +1,6 @@
-# SmolLM2-135M-Instruct learns MBPP from SmolLM2-360M-Instruct by on-policy distillation, on two cores.
-# It trains on the training split and is measured greedily on the 500 test problems.
+# SmolLM2-135M-Instruct learns MBPP from its own correct completions and those of SmolLM2-360M-Instruct,
+# on two cores. It trains on the training split and is measured greedily on the 500 test problems.
+# Of the four methods in docs/results.md, only this one gave a significant gain.
 #
 #   halo-forge data prepare --dataset mbpp --for problems --no-test --output data/mbpp.jsonl
 #   halo-forge pipeline --config recipe/mbpp
@@ -14,18 +15,20 @@ train:
   schedule: linear
   warmup_ratio: 0.05
   lora:
-    dropout: 0
+    dropout: 0  # drawing the masks takes a third of a training step on a CPU
 sft:
   data: null
 raft:
   prompts: data/mbpp.jsonl
-  objective: distill
   teacher: HuggingFaceTB/SmolLM2-360M-Instruct
-  cycles: 23  # one epoch
+  teacher_samples: 2
+  cycles: 23  # one epoch, with one optimizer step in each cycle
   problems_per_cycle: 16
-  samples_per_prompt: 1
-  temperature: 1.0
-  learning_rate: 5.0e-4
+  samples_per_prompt: 4
+  temperature: 0.7
+  keep_top_percent: 1.0
+  max_per_problem: 1  # so that a problem of the teacher counts as much as an easy one
+  learning_rate: 5.0e-4  # ten times the default, because the run has only 23 steps
   keep_adapters: 2
 benchmark:
   prompts: suite/mbpp

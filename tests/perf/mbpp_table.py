@@ -24,14 +24,16 @@ from haloforge.store.layout import COMMITS
 from haloforge.store.shards import generated_tokens
 from haloforge.tasks.measured import with_long_context
 
-ON_ITS_OWN = ("raft.objective=raft", "raft.samples_per_prompt=4", "raft.temperature=0.7")
-ON_ITS_OWN += ("raft.keep_top_percent=1", "raft.max_per_problem=1")
 METHODS = {
     "sft": ("train.batch_size=16", "sft.epochs=1"),
-    "raft": (*ON_ITS_OWN, "raft.teacher=null"),
-    "completions": (*ON_ITS_OWN, "raft.teacher_samples=2"),
-    "distill": (),
+    "raft": ("raft.teacher=null", "raft.teacher_samples=4"),
+    "completions": (),
+    "distill": (
+        *("raft.objective=distill", "raft.samples_per_prompt=1", "raft.temperature=1.0"),
+        *("raft.keep_top_percent=0.5", "raft.max_per_problem=null", "raft.teacher_samples=4"),
+    ),
 }
+"""Changes to the recipe. Settings that a method does not use go back to their defaults."""
 
 
 def trained(session, method, output):
