@@ -32,10 +32,12 @@ def test_what_cannot_be_read_is_refused(tmp_path, monkeypatch, here):
     assert [path.name for path in tmp_path.iterdir()] == ["good.rejected.jsonl"]
 
 
-def test_the_one_wrong_problem_of_mbpp_is_named(tmp_path, here):
+def test_the_one_wrong_problem_of_mbpp_is_named(tmp_path, here, monkeypatch):
     """Of MBPP's train part, whose own solutions are judged by its own tests."""
     if not MBPP.is_file():
         pytest.skip(f"{MBPP} is not here (HALOFORGE_TEST_DATA names its folder)")
+    # If MBPP's other splits were downloaded here, three more rows would repeat their solutions.
+    monkeypatch.setenv("HALOFORGE_CACHE", str(tmp_path / "cache"))
     entry = find_entry("mbpp")
     assert entry is not None
     rows = [json.loads(line) for line in MBPP.read_text("utf-8").splitlines()]
