@@ -77,7 +77,7 @@ _OPTIONS = (
         "benchmark.temperature", "Sampling temperature.  [default: 0.7, or the suite's]", float
     ),
     setting(
-        "rollout.max_tokens",
+        "benchmark.max_tokens",
         "Maximum tokens in a completion.  [default: 1024, or the suite's]",
         int,
     ),

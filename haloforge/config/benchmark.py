@@ -57,12 +57,15 @@ class BenchmarkSettings(Section):
     served_model: str | None = None
     """Name of the model on its server, if `model` is an OpenAI-compatible address. If null, the
     first model that the server lists is used."""
+    max_tokens: int | None = Field(None, ge=1)
+    """Maximum number of tokens in a completion of the benchmark. Overrides `rollout.max_tokens`, so
+    that a run can train with another limit than it is measured with."""
 
     @model_validator(mode="before")
     @classmethod
     def _without_protocol(cls, given: Any) -> Any:
         """A run of a release without protocols stored all other settings; it resumes as `own`."""
-        others = set(cls.model_fields) - {"protocol", "attempts", "served_model"}
+        others = set(cls.model_fields) - {"protocol", "attempts", "served_model", "max_tokens"}
         if isinstance(given, dict) and "protocol" not in given and others <= given.keys():
             return {**given, "protocol": "own"}
         return given

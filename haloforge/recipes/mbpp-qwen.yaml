@@ -26,6 +26,7 @@ raft:
   keep_adapters: 2
 benchmark:
   prompts: suite/mbpp
+  max_tokens: 256  # as in the official protocol
 plan:
   gpus_per_node: 1
   gpu_memory_gb: 48

@@ -32,3 +32,4 @@ raft:
   keep_adapters: 2
 benchmark:
   prompts: suite/mbpp
+  max_tokens: 256  # as in the official protocol

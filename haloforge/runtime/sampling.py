@@ -287,9 +287,10 @@ def _prompts(session: Session, draw: Draw, problems: Sequence[Problem]) -> list[
     sizes = [len(prompt.token_ids) for prompt in prompts]
     if sizes and max(sizes) + most > limit:
         longest = problems[sizes.index(max(sizes))].problem_id
+        in_benchmark = session.settings.benchmark.max_tokens == draw.sampling.max_tokens
         raise InputError(
             f"problem '{longest}': the longest prompt, {max(sizes)} tokens, and {most} completion "
             f"tokens exceed rollout.max_model_len={limit}; raise it and train.max_length, or lower "
-            "rollout.max_tokens"
+            f"{'benchmark' if in_benchmark else 'rollout'}.max_tokens"
         )
     return prompts

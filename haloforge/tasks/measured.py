@@ -66,12 +66,15 @@ def official_suite(settings: "Settings") -> Suite | None:
 
 
 def with_protocol(settings: "Settings") -> "Settings":
-    """`settings` with the values of the suite's official protocol where the user set none. Applying
-    it again changes nothing.
+    """`settings` with `benchmark.max_tokens` as the limit of sampling, and with the values of the
+    suite's official protocol where the user set none. Applying it again changes nothing.
 
     For a greedy protocol, a temperature or a k above 1 of the user's brings the default number of
     samples, and several samples bring the default temperature.
     """
+    if limit := settings.benchmark.max_tokens:
+        limited = settings.rollout.model_copy(update={"max_tokens": limit})
+        settings = settings.model_copy(update={"rollout": limited})
     suite = official_suite(settings)
     if suite is None or suite.protocol is None:
         return settings

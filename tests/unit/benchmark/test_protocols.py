@@ -14,7 +14,13 @@ from haloforge.cli.render.tables import results_table
 from haloforge.config import load_settings
 from haloforge.errors import InputError
 from haloforge.raft.held_out import eval_settings
-from haloforge.tasks.measured import problems_to_measure, with_long_context, with_protocol
+from haloforge.tasks.measured import (
+    departures,
+    official_suite,
+    problems_to_measure,
+    with_long_context,
+    with_protocol,
+)
 from tests.support.builders import suite_rows as rows
 from tests.support.builders.results import passing
 from tests.support.builders.suite_rows import measured, one, settings_of
@@ -42,6 +48,7 @@ def drawn(name, **flags):
         ("humaneval", {"benchmark.k": [1, 5]}, (10, (1, 5), 0.7, 0.95, 768)),
         ("humaneval", {"benchmark.samples": 1}, (1, (1,), 0, 1, 768)),
         ("humaneval", {"rollout.max_tokens": 300}, (1, (1,), 0, 1, 300)),
+        ("mbpp", {"rollout.max_tokens": 9, "benchmark.max_tokens": 300}, (1, (1,), 0, 1, 300)),
         ("livecodebench", {"benchmark.samples": 3}, (3, (1,), 0.2, 0.95, 2000)),
         ("livecodebench", {"rollout.top_p": 1.0}, (10, (1, 5), 0.2, 1, 2000)),
         ("humaneval", {"benchmark.protocol": "own"}, (10, (1, 5, 10), 0.7, 1, 1024)),
@@ -54,6 +61,20 @@ def test_what_is_drawn(name, flags, expected):
 def test_other_problems_are_measured_as_before():
     settings = load_settings(None)
     assert with_protocol(settings) is settings
+
+
+def test_the_limit_of_the_benchmark_also_applies_to_other_problems():
+    limits = {"rollout.max_tokens": 9, "benchmark.max_tokens": 1500}
+    settings = load_settings(None, {**limits, "raft.eval_prompts": "x.jsonl"})
+    assert benchmark_sampling(settings).max_tokens == 1500
+    assert benchmark_sampling(eval_settings(settings)).max_tokens == 1500
+    assert with_long_context(settings, [settings]).rollout.max_model_len == 8192
+
+
+@pytest.mark.parametrize("recipe", ["mbpp", "mbpp-qwen"])
+def test_recipes_are_measured_by_the_official_protocol(recipe):
+    settings = with_protocol(load_settings(Path(f"recipe/{recipe}")))
+    assert departures(settings, official_suite(settings).protocol) == []
 
 
 def test_engines_have_room_for_long_answers():

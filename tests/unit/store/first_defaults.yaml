@@ -204,3 +204,4 @@ RaftSettings.use_references: false
 RaftSettings.distill_reward_weight: 0.0
 VerifySettings.languages: []
 VerifySettings.environment: null
+BenchmarkSettings.max_tokens: null
