@@ -11,7 +11,7 @@ from haloforge.benchmark.compare import distinct_names, protocol_of
 from haloforge.benchmark.exports import export_for_harness, export_samples
 from haloforge.benchmark.results import RESULTS, Result, Throughput, alike, read_result
 from haloforge.benchmark.scoring import benchmark_sampling, score
-from haloforge.benchmark.served import ServedPolicy, ask_and_judge
+from haloforge.benchmark.served import ServedPolicy, as_requested, ask_and_judge
 from haloforge.config import Settings, save_settings
 from haloforge.console.names import at_fault, plural
 from haloforge.errors import InputError
@@ -121,6 +121,9 @@ def benchmark(
         export_for_harness(output, problems, judged, settings)
         asked = settings.model_copy(update={"system": identity["system"]})
         result = score(policy, problems, judged, asked, excluded, suite, later)
+        if server:
+            requested = as_requested(result.settings, settings.generate)
+            result = result.model_copy(update={"settings": requested})
         throughput, machine = _throughput(judged, output), _environment(result, output)
         facts = {"throughput": throughput, "environment": machine}
         result = result.model_copy(update={**facts, "policy_check": stored_check(output)})

@@ -79,7 +79,8 @@ class Protocol(Row):
 
 class MeasureSettings(Row):
     """The source of the problems, a `suite`'s version, licence and `prompt_style`, its `protocol`
-    (None is our own), the number of `excluded` problems, the sampling, and the bootstrap."""
+    (None is our own), the number of `excluded` problems, the sampling, and the bootstrap.
+    `by_server` names the sampling values that were not sent, so that a server used its own."""
 
     prompts: str
     excluded: int = 0
@@ -95,6 +96,13 @@ class MeasureSettings(Row):
     k: list[int]
     seed: int
     resamples: int
+    by_server: list[str] = []
+
+    @property
+    def temperature_text(self) -> str:
+        return (
+            "chosen by the server" if "temperature" in self.by_server else f"{self.temperature:g}"
+        )
 
 
 class Throughput(Row):

@@ -6,7 +6,9 @@ from pathlib import Path
 
 import ray
 
+from haloforge.benchmark.results import MeasureSettings
 from haloforge.config import Settings
+from haloforge.config.generate import GenerateSettings
 from haloforge.errors import InfraError, InputError, ResourceError
 from haloforge.model.bases import Base
 from haloforge.model.policy import Policy
@@ -15,6 +17,7 @@ from haloforge.runtime.served import Server, Wanted, judge_and_commit
 from haloforge.runtime.session import Session
 from haloforge.store.shards import archive_corrupt, compact
 from haloforge.store.storage import is_served
+from haloforge.tasks.suites.protocol import OFFICIAL
 from haloforge.verify.problems import SharedProblems
 
 
@@ -67,3 +70,22 @@ def ask_and_judge(session: Session, draw: Draw, server: Server, settings: Settin
             f"{left}, such as one for problem '{missing[0]}' ({counts.why}); the same command "
             "sends only these again"
         )
+
+
+def as_requested(measured: MeasureSettings, generate: GenerateSettings) -> MeasureSettings:
+    """`measured` with the values of `generate` that replaced the benchmark's in the requests, so
+    that a result does not claim a sampling or a protocol that the server was not asked for."""
+    for name, recorded in (("temperature", "temperature"), ("answer_tokens", "max_tokens")):
+        value = getattr(generate, name)
+        if name not in generate.model_fields_set or value == getattr(measured, recorded):
+            continue
+        if value is None:
+            measured = measured.model_copy(update={"by_server": [*measured.by_server, recorded]})
+        else:
+            measured = measured.model_copy(update={recorded: value})
+        if (protocol := measured.protocol) and protocol.name == OFFICIAL:
+            others = [each for each in protocol.departures if not each.startswith(f"{recorded} ")]
+            departure = f"{recorded} {'chosen by the server' if value is None else value}"
+            protocol = protocol.model_copy(update={"departures": [*others, departure]})
+            measured = measured.model_copy(update={"protocol": protocol})
+    return measured

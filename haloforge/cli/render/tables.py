@@ -110,7 +110,7 @@ def _facts(results: Mapping[str, Result]) -> list[str]:
     first = next(iter(results.values()))
     lines = [
         f"{plural(first.problems, 'problem')}, {plural(first.samples, 'sample')} each, "
-        f"temperature {first.settings.temperature:g}; "
+        f"temperature {first.settings.temperature_text}; "
         "mean over problems [95% interval by bootstrap]"
     ]
     if protocol := _protocol(first):

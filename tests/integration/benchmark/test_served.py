@@ -47,6 +47,18 @@ def test_a_failure_is_no_wrong_answer_and_nothing_is_paid_twice(here, tmp_path, 
     assert not any(b"the-secret-key" in path.read_bytes() for path in files)
 
 
+def test_a_temperature_that_was_not_sent_is_not_reported(here, tmp_path):
+    with ScriptedLLM(write=write).serving() as llm:
+        words = "benchmark", "run", "--model", llm.url, "--samples", 1, "--output", tmp_path / "a"
+        words += "--prompts", jsonl(tmp_path / "p.jsonl", PROBLEMS)
+        done = here(*words, "--set", "generate.temperature=null")
+    assert done.returncode == 0, done.stderr
+    assert llm.bodies and not any("temperature" in each for each in llm.bodies)
+    assert "temperature chosen by the server" in done.stdout
+    result = json.loads((tmp_path / "a/results.json").read_text())
+    assert result["settings"]["by_server"] == ["temperature"]
+
+
 def test_a_limit_on_tokens_stops_it(here, tmp_path):
     with ScriptedLLM(write=write).serving() as llm:
         words = (

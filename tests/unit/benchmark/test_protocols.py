@@ -10,8 +10,10 @@ from haloforge.benchmark.compare import compare
 from haloforge.benchmark.measure import as_begun
 from haloforge.benchmark.results import MeasureSettings
 from haloforge.benchmark.scoring import benchmark_sampling, followed
+from haloforge.benchmark.served import as_requested
 from haloforge.cli.render.tables import results_table
 from haloforge.config import load_settings
+from haloforge.config.generate import GenerateSettings
 from haloforge.errors import InputError
 from haloforge.raft.held_out import eval_settings
 from haloforge.tasks.measured import (
@@ -184,6 +186,24 @@ def test_livecodebench_has_the_prompt_of_its_day(tmp_path):
     assert "as follows. Ensure that when the python program runs, it reads the inputs, " in question
     assert (program.stop, program.extraction) == (["###"], "livecodebench")
     assert method.limits.wall_s == 2 * 7 + 5
+
+
+@pytest.mark.parametrize(
+    ("given", "shown", "limit", "named"),
+    [
+        ({}, "0", 768, []),
+        ({"temperature": 0, "answer_tokens": 768}, "0", 768, []),
+        ({"temperature": 1, "answer_tokens": 99}, "1", 99, ["temperature 1.0", "max_tokens 99"]),
+        ({"temperature": None}, "chosen by the server", 768, ["temperature chosen by the server"]),
+    ],
+)
+def test_a_result_records_what_the_server_was_asked_for(given, shown, limit, named):
+    protocol = followed(with_protocol(settings_of("humaneval")), measured("humaneval").problems)
+    official = {"temperature": 0, "max_tokens": 768, "protocol": protocol}
+    own = passing([1], 1).settings.model_copy(update=official)
+    found = as_requested(own, GenerateSettings(**given))
+    assert (found.temperature_text, found.max_tokens) == (shown, limit)
+    assert found.protocol.departures == named
 
 
 def test_a_result_names_its_protocol_and_what_was_done_otherwise():
