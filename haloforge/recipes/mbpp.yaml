@@ -1,6 +1,6 @@
 # SmolLM2-135M-Instruct learns MBPP from its own correct completions and those of SmolLM2-360M-Instruct,
 # on two cores. It trains on the training split and is measured greedily on the 500 test problems.
-# Of the four methods in docs/results.md, only this one gave a significant gain.
+# Its gain varies between seeds, and it loses a few problems of HumanEval (docs/results.md).
 #
 #   halo-forge data prepare --dataset mbpp --for problems --no-test --output data/mbpp.jsonl
 #   halo-forge pipeline --config recipe/mbpp
