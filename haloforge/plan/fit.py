@@ -1,6 +1,6 @@
 """Whether a configuration fits: where everything runs, and how much memory and disk it takes."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from haloforge.config import Settings
@@ -73,7 +73,9 @@ def plan_on(nodes: list[Node], settings: Settings, measured: Path | None = None)
     teacher = None
     if shape := teacher_shape(settings):
         teacher = memory_of(shape, seats, placement, settings)
-        on_engines = (teacher.misfits.get(subject) for subject in ("engine", "sample"))
+        # A node holds no trainer of the teacher, although engines leave room for one on a GPU.
+        alone = memory_of(shape, seats, replace(placement, trainers_stay=False), settings)
+        on_engines = teacher.misfits.get("engine"), alone.misfits.get("sample")
         misfits += [f"with the teacher, {misfit}" for misfit in on_engines if misfit]
     largest, limit = max(disks, key=lambda items: sum(items.values())), settings.plan.disk_gb
     if limit is not None and (total := sum(largest.values()) / GB) > limit:

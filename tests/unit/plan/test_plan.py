@@ -51,6 +51,17 @@ def test_the_forms_that_come_along_have_as_many_parameters_as_the_weights(name):
     assert shape_of(settings("train.use_lora=false", model=name)).parameters == PUBLISHED[name]
 
 
+def test_a_node_needs_memory_for_a_teacher_but_not_for_training_it():
+    def misfits(memory_gb):
+        short = settings(
+            f"raft.teacher={SEVEN}", "raft.problems_per_cycle=16", model="smollm2-135m"
+        )
+        return plan_on([Node(4, 0, memory_gb, 0)], short).misfits
+
+    assert misfits(32) == []
+    assert any(misfit.startswith("with the teacher, to sample") for misfit in misfits(12))
+
+
 def test_base_and_instruct_have_one_form():
     for name, facts in shipped().items():
         if name.startswith("Qwen/"):

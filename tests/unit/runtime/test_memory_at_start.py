@@ -8,10 +8,11 @@ import ray
 from haloforge.config import load_settings
 from haloforge.errors import InputError, ResourceError
 from haloforge.model.policy import resolve_policy
-from haloforge.plan.nodes import Node, cluster_of, placed
+from haloforge.plan.nodes import Node, cluster_of, nodes_of, placed
 from haloforge.plan.shape import shipped
 from haloforge.runtime.memory import check_memory, with_gpu_memory
 from haloforge.runtime.nodes import node_of
+from tests.support.paths import ROOT
 
 GB = 2.0**30
 LAPTOP = node_of({"CPU": 4.0, "memory": 9 * GB, "object_store_memory": 3 * GB})
@@ -66,6 +67,31 @@ def test_a_base_is_sampled_from_without_the_memory_of_a_merge(tmp_path):
     check(base, [small], "engines")
     with pytest.raises(ResourceError):
         check(base, [small], "trainers")
+
+
+@pytest.mark.parametrize("node", [Node(8, 1, 64, 48), Node(8, 0, 32, 0)], ids=["gpu", "cpu"])
+def test_a_teacher_in_short_cycles_is_not_counted_as_trained(tmp_path, node):
+    teacher = shipped_model(tmp_path, "Qwen/Qwen2.5-Coder-7B")
+    check(teacher, [node], "engines", "raft.problems_per_cycle=16")
+
+
+def shipped_settings():
+    """The configurations for GPUs whose model's architecture comes with the package."""
+    files = [*(ROOT / "haloforge/recipes").glob("*.yaml"), *(ROOT / "jobs").rglob("*.yaml")]
+    for_gpus = (path for path in files if "\n  gpus_per_node:" in path.read_text())
+    return sorted(path for path in for_gpus if load_settings(path).model in shipped())
+
+
+@pytest.mark.parametrize("path", shipped_settings(), ids=lambda path: path.name)
+def test_a_shipped_gpu_configuration_passes_the_checks_of_a_run(path, tmp_path):
+    settings = load_settings(path)
+    nodes = nodes_of(settings.plan)
+    placement = placed(cluster_of(nodes), settings)
+    base = resolve_policy(str(shipped_model(tmp_path, settings.model)))
+    check_memory(nodes, placement, base, settings, ("engines", "trainers"))
+    for name in filter(None, (settings.model, settings.raft.teacher)):
+        sampled = resolve_policy(str(shipped_model(tmp_path, name)))
+        check_memory(nodes, placement, sampled, settings, ("engines",))
 
 
 def test_a_quantised_base_takes_less_than_its_parameters_say(tmp_path):
