@@ -4,7 +4,8 @@ import json
 from typing import NamedTuple
 
 VOCABULARY = 384
-QUESTIONS = [f"Problem {number}: print the answer." for number in range(8)]
+QUESTIONS = [f"Problem {number}: print the answer in Python." for number in range(8)]
+"""They name the language, so that a benchmark asks them in the words that SFT saw."""
 ANSWER = "```python\nprint(7)\n```"
 
 
