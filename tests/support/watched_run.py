@@ -1,7 +1,7 @@
 """A run that gives every metric a value: `python -m tests.support.watched_run MODEL FOLDER`.
 
-SFT on a tiny model, then a cycle of RAFT up to its training, in one observed run: real Ray, a real
-training, real verifier actors. Engines alone are stand-ins, which know their answers beforehand.
+SFT on a tiny model, a step with a clipped ratio, then a cycle of RAFT up to its training, in one
+observed run. Ray, the trainers and the verifiers are real. The engines give fixed answers.
 One of them dies on the way, and the verifier, one of its own, fails at a problem, so that some
 samples have no verdict.
 """
@@ -22,7 +22,9 @@ from haloforge.raft.cycle import raft
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.pool import name_of
 from haloforge.runtime.session import Session
+from haloforge.runtime.update import update_policy
 from haloforge.stages.sft import sft
+from haloforge.train.objectives import RaftPlusPlus
 from tests.support.fakes.sleeping_engine import SleepingEngine, pool_of
 from tests.support.runs import jsonl
 
@@ -128,6 +130,15 @@ def settings_of(model, folder):
     )
 
 
+def clipped_step(session, policy, target):
+    """Only an objective with a ratio has a clipped fraction. The log-probabilities are made up, so
+    the base is named as their sampler: the trainer does not expect them to equal its own."""
+    rows = [{"prompt_ids": [5], "token_ids": [6, 7], "logprobs": [-7.0, -7.0]}] * 4
+    chosen = {"objective": RaftPlusPlus(), "sampler": session.policy(None)}
+    with session.observer.phase("train"):
+        update_policy(session, policy, rows, target, session.settings.train, "raft", "", **chosen)
+
+
 def main(model, folder):
     """Does the run in `folder / "run"`."""
     settings, run = settings_of(model, folder), folder / "run"
@@ -136,6 +147,7 @@ def main(model, folder):
         session.observer.stage("sft")
         tuned = sft(session, session.policy(None), run / "sft")
         session.observer.stage("raft")
+        clipped_step(session, tuned, folder / "clipped")
         try:
             raft(session, tuned, run / "raft")
         except HaloforgeError as error:
