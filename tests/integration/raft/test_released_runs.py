@@ -55,8 +55,9 @@ def test_a_run_of_the_second_release_resumes(tmp_path, here, name):
     run = restore("68552e3f", tmp_path) / name
     [released] = json.loads((run / STATISTICS).read_text())
     first, second = resume(here, run, raft_command(tmp_path, name, 2))
-    for field in ("policy", "selection", "training", "rounds"):
+    for field in ("policy", "selection", "rounds"):
         assert first[field] == released[field]
+    assert first["training"] == released["training"] | {"grad_norm": None, "clipped_fraction": None}
     assert second["training"]["steps"] > 0
     assert (
         second["policy"] == json.loads((run / "cycle_2_final/haloforge.json").read_text())["parent"]
@@ -69,7 +70,9 @@ def test_a_run_of_the_second_release_resumes(tmp_path, here, name):
     if name == "stopped":
         assert second["selection"]["samples"] == 32
     if name == "grpo":
-        assert released["held_out"]["measures"].items() <= first["held_out"]["measures"].items()
+        for measure, stored in released["held_out"]["measures"].items():
+            # pass@k is computed again, and the last bit of a logarithm differs between CPUs.
+            assert first["held_out"]["measures"][measure] == pytest.approx(stored, abs=1e-15)
         shutil.rmtree(RunFolder(run).cycle(1).adapter)
         records = resume(here, run, raft_command(tmp_path, name, 3))
         assert [each["held_out"] for each in records[:2]] == [first["held_out"], second["held_out"]]

@@ -130,6 +130,7 @@ def sample(index, completion, logprob_sum=-1.5):
         "token_ids": None,
         "logprobs": None,
         "parent": None,
+        "prompt_ids": None,
     }
 
 
