@@ -12,6 +12,7 @@ import ray
 from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
 from haloforge.config.raft import RaftSettings
+from haloforge.console.names import plural
 from haloforge.errors import HaloforgeError
 from haloforge.model.adapter import INFO_FILE
 from haloforge.model.policy import Policy
@@ -236,9 +237,9 @@ class _Run(Opened):
         on_purpose = self.rules.problems_per_cycle or self.rules.cycles > FEW_STEPS
         if steps < FEW_STEPS and not on_purpose:
             lines.append(
-                f"{'1 step is' if steps == 1 else f'{steps} steps are'} too few to learn much "
-                "from: in the next run raise raft.samples_per_prompt, raft.keep_top_percent or "
-                "raft.epochs, or lower train.batch_size"
+                f"training makes only {plural(steps, 'step')}, too few to learn much from: in the "
+                "next run raise raft.samples_per_prompt, raft.keep_top_percent or raft.epochs, or "
+                "lower train.batch_size"
             )
         if steps > OFF_POLICY_STEPS and not (short or self.objective.best_only or cycle > 1):
             lines.append(

@@ -78,7 +78,7 @@ def test_a_cycle_with_few_steps_says_so(tmp_path, capsys):
     write_cycle(run.output, 1, [Row("easy", 0, 1.0), Row("some", 0, 1.0)])
     run.keep_best(POLICY, 1)
     said = " ".join(capsys.readouterr().err.split())
-    assert "raft cycle 1: warning: 3 steps are too few to learn much from" in said
+    assert "raft cycle 1: warning: training makes only 3 steps, too few to learn" in said
 
 
 def test_the_learning_rate_falls_to_its_floor():
