@@ -150,6 +150,13 @@ def installed(row):
     return row
 
 
+def skip_refused_mono(row, sandbox, found):
+    """For C# in a tier without namespaces, checks that `found` is a refusal and skips the test."""
+    if row.language == "csharp" and not sandbox.guards.namespaces:
+        assert found["outcome"] == "infra_error" and "needs a /proc" in found["diagnostics"]
+        pytest.skip("this tier refuses Mono")
+
+
 def verdict(sandbox, language, code, tests=None, settings=None):
     """The verdict of a program in a sandbox; without `tests`, of whether it compiles."""
     judge = "stdio" if tests else "compile"

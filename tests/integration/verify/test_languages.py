@@ -10,7 +10,7 @@ from haloforge.schema import Outcome, Problem, Test
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.toolchains import toolchains, version
 from haloforge.verify.verifier import Verifier
-from tests.support.attacking import installed, verdict
+from tests.support.attacking import installed, skip_refused_mono, verdict
 
 pytestmark = pytest.mark.compiler
 ADD = [Test(stdin="1 2\n", stdout="3\n"), Test(stdin="40 2\n", stdout="42\n")]
@@ -172,9 +172,7 @@ def name(row):
 def judge(row, code, box, wall_s=5):
     settings = VerifySettings(verifier=installed(row).name, run_wall_s=wall_s, cache=False)
     found = verdict(box, row.language, code, ADD, settings)
-    if row.language == "csharp" and not box.guards.namespaces:
-        assert found["outcome"] == Outcome.INFRA_ERROR and "needs a /proc" in found["diagnostics"]
-        pytest.skip("this tier refuses Mono")
+    skip_refused_mono(row, box, found)
     return found
 
 
