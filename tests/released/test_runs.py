@@ -20,7 +20,7 @@ from haloforge.tasks.problems import read_problems
 from haloforge.view.filters import Filter
 from haloforge.view.pages import Pages
 from haloforge.view.terminal import print_samples
-from tests.support.releases import RUNS, restore
+from tests.support.releases import RUNS, STOPPED_RUNS, restore
 
 
 @pytest.fixture
@@ -29,10 +29,10 @@ def first(tmp_path):
     return restore("445cfa7", tmp_path)
 
 
-@pytest.fixture(params=RUNS)
+@pytest.fixture(params=[*RUNS, *STOPPED_RUNS])
 def run(request, tmp_path):
-    """Each RAFT run of 68552e3f."""
-    return restore("68552e3f", tmp_path) / request.param
+    """Each RAFT run of 68552e3f and 1e24dd42."""
+    return restore("68552e3f" if request.param in RUNS else "1e24dd42", tmp_path) / request.param
 
 
 def samples(run, capsys, **wanted):
@@ -65,7 +65,7 @@ def test_samples_are_those_that_the_release_printed(run, capsys):
     for row, line in zip(found, printed, strict=True):
         assert json.loads(line).items() <= row.items()
     pages, last = Pages(run), found[-1]
-    assert "wrong_answer" in pages.list_page(MultiDict())
+    assert found[0]["outcome"] in pages.list_page(MultiDict())
     key = {"in": last["source"], "of": last["problem_id"], "n": str(last["index"])}
     assert last["sample_id"] in pages.sample_page(MultiDict(key))
 
@@ -81,10 +81,14 @@ def test_the_report_has_the_figures_of_the_release(run):
         assert vars(found.scores[1].measures["pass@1"]) == record["held_out"]["measures"]["pass@1"]
     stopped = ("stopped", "RAFT cycle 2, sampling and judging (4 samples so far)")
     expected = stopped if run.name == "stopped" else ("finished", "")
-    assert (found.status.state, found.status.where) == expected
+    if run.name in STOPPED_RUNS:
+        assert found.status.state == "stopped" and "cycle 2" in found.status.where
+    else:
+        assert (found.status.state, found.status.where) == expected
     assert not found.unreadable
 
 
+@pytest.mark.parametrize("run", RUNS, indirect=True)
 def test_selection_gives_what_it_gave_from_verdicts_without_a_hash(run):
     settings = load_settings(run / CONFIG)
     [record] = json.loads((run / STATISTICS).read_text())

@@ -4,7 +4,7 @@ import shutil
 
 from tests.support.paths import ROOT
 
-RELEASES = ("445cfa7", "68552e3f")
+RELEASES = ("445cfa7", "68552e3f", "1e24dd42")
 FOLDER = ROOT / "tests" / "released"
 PLACEHOLDER = "RELEASED"
 """Stands for the folder in which the runs were made."""
@@ -31,6 +31,14 @@ RUNS = {
 }
 """The settings of the runs of 68552e3f. Each finished one cycle; `stopped` was killed while it
 sampled the second. Their model prints 1, which is right, or 2, each half of the time."""
+STOPPED_RUNS = {
+    "short": ("raft.objective=dr-grpo", "raft.problems_per_cycle=4", "verify.cache=false"),
+    "taught": ("raft.teacher={}/teacher", "verify.cache=false"),
+    "sql": ("verify.cache=false",),
+    "mined": ("verify.cache=false",),
+}
+"""The settings of the runs of 1e24dd42. Each was killed in its second cycle. Their model writes a
+program, a query or a function's body, each a third of the time."""
 _SETTINGS = (
     *("rollout.engine=transformers", "rollout.dtype=float32", "rollout.max_tokens=8"),
     *("rollout.max_model_len=512", "train.dtype=fp32", "train.workers=1", "train.epochs=1"),
@@ -40,9 +48,12 @@ _SETTINGS = (
 
 def raft_command(folder, name, cycles):
     """The arguments that made the run `name` in `folder`, for this many cycles."""
-    problems = folder / ("slow.jsonl" if name == "stopped" else "problems.jsonl")
+    problems, samples = "slow" if name == "stopped" else "problems", 8
+    if name in STOPPED_RUNS:
+        problems, samples = name, 16
     words = ["raft", "train", "--model", folder / "base", "--output", folder / name]
-    words += ["--prompts", problems, "--cycles", cycles, "--samples-per-prompt", 8]
-    for setting in (*_SETTINGS, *RUNS[name]):
+    words += ["--prompts", folder / f"{problems}.jsonl"]
+    words += ["--cycles", cycles, "--samples-per-prompt", samples]
+    for setting in (*_SETTINGS, *(RUNS | STOPPED_RUNS)[name]):
         words += ["--set", setting.format(folder)]
     return [*map(str, words)]

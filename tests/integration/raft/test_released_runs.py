@@ -9,7 +9,7 @@ import pytest
 from haloforge.raft import rollouts
 from haloforge.store.layout import STATISTICS, RunFolder
 from tests.support.builders.toy import digests
-from tests.support.releases import RUNS, raft_command, restore
+from tests.support.releases import RUNS, STOPPED_RUNS, raft_command, restore
 from tests.support.runs import sample_ids
 
 pytestmark = [pytest.mark.ray, pytest.mark.compiler, pytest.mark.usefixtures("local_ray")]
@@ -77,3 +77,19 @@ def test_a_run_of_the_second_release_resumes(tmp_path, here, name):
         records = resume(here, run, raft_command(tmp_path, name, 3))
         assert [each["held_out"] for each in records[:2]] == [first["held_out"], second["held_out"]]
         assert [cycle.number for cycle in RunFolder(run).trained()] == [2, 3]
+
+
+@pytest.mark.parametrize("name", STOPPED_RUNS)
+def test_a_run_of_the_third_release_resumes(tmp_path, here, name):
+    run = restore("1e24dd42", tmp_path) / name
+    [released] = json.loads((run / STATISTICS).read_text())
+    first, *later = resume(here, run, raft_command(tmp_path, name, 3))
+    for field in ("policy", "selection", "training"):
+        assert first[field] == released[field]
+    assert [record["selection"]["samples"] for record in later] == [64, 64]
+    assert all(record["selection"]["outcomes"]["passed"] for record in later)
+    if name == "short":  # the optimizer continues from the stored state
+        assert json.loads((run / "cycle_3/optimizer/index.json").read_text())["steps"] == 3
+    if name == "taught":  # the teacher's stored completion is used again
+        assert [record["selection"]["taught"] for record in later] == [1, 1]
+        assert not [*run.glob("cycle_[23]/teacher/samples")]
