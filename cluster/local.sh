@@ -128,7 +128,7 @@ remove() {
 start_node() {
     local name=$1 pid
     shift
-    HALOFORGE_NODE=$folder/$name setsid "$python" -m ray.scripts.scripts start --block \
+    HALOFORGE_NODE=$folder/$name setsid "$python" "$root/cluster/ray_start.py" start --block \
         --node-name="$name" --temp-dir="$folder/$name" --object-store-memory=$((object_store_mb * 1024 * 1024)) \
         --min-worker-port=0 --max-worker-port=0 --dashboard-agent-listen-port=0 "$@" \
         >"$folder/logs/$name.log" 2>&1 </dev/null 9<&- &

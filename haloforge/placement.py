@@ -5,17 +5,17 @@ deadlock. Here all actors that live at the same time fit into what Ray has when 
 engines for the whole run, beside them either verifiers or trainers, or both with `raft.overlap` or
 `raft.problems_per_cycle`.
 
-After the loss of a node they may not fit. Verifiers then get what is left (`watch.py`), the run
-continues without engines that no longer fit, as long as there is one, and trainers keep their
-reservations: they wait for a node, or fail if Ray has too little in all. The same command, run
-again, plans for the nodes that exist then.
+After the loss of a node they may not fit. Verifiers then get what is left (`watch.py`). A run on
+GPUs is placed again on the nodes that exist (`Nodes.replanned`). A run on CPUs continues without
+engines that no longer fit, as long as there is one, and its trainers wait for a node.
 
 On GPUs there are two layouts (`rollout.placement`), neither of them tested on GPUs.
 'disaggregated': engines and trainers have GPUs of their own. 'colocated': an engine and a trainer
 share each GPU and take turns; engines sleep while trainers train, so `raft.overlap` rules it out.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from itertools import accumulate
 from math import ceil, inf
 from typing import TYPE_CHECKING, Any, Literal
 
@@ -62,6 +62,9 @@ class Placement:
     `resource` is the custom Ray resource of the nodes that both are restricted to. Engines on CPUs
     use the `core_share` of their node. In `short_cycles` verifiers live from cycle to cycle, and so
     do trainers if `trainers_stay`.
+
+    `nodes` are the ids of the GPU nodes that Ray had when the placement was made. `engine_nodes`
+    and `trainer_nodes` have the node of each engine and trainer, and are empty if Ray may choose.
     """
 
     engines: int
@@ -76,11 +79,19 @@ class Placement:
     core_share: float = 1.0
     short_cycles: bool = False
     trainers_stay: bool = False
+    nodes: tuple[str, ...] = ()
+    engine_nodes: tuple[str, ...] = ()
+    trainer_nodes: tuple[str, ...] = ()
 
     @property
     def steering(self) -> dict[str, float]:
         """The custom resource that engines and trainers reserve."""
         return _custom(self.resource)
+
+    def with_persistent_trainers(self) -> "Placement":
+        """This placement of long cycles, with trainers that stay up. They then reserve fewer CPUs,
+        so that the verifiers fit beside them."""
+        return replace(self, trainers_stay=True, cpus_per_trainer=self.cpus_per_trainer / 4)
 
 
 @dataclass(frozen=True)
@@ -163,7 +174,9 @@ def place(
         trainers = trainers or int(min(engines, most_trainers))
     else:
         free = cluster.gpus - (trainers or min(cluster.gpus / 2, most_trainers))
-        engines = engines or max(1, int(free // tensor_parallel))
+        engines = engines or max(
+            1, min(int(free // tensor_parallel), _room(cluster, tensor_parallel))
+        )
         engine_gpus, trainer_gpus = float(tensor_parallel), 1.0
         left = min(cluster.gpus - engines * engine_gpus, most_trainers)
         trainers = trainers or max(1, int(left))
@@ -194,10 +207,14 @@ def place(
     )
 
 
+def _room(cluster: Cluster, tensor_parallel: int) -> int:
+    """How many engines fit, given that the GPUs of each must be on one node."""
+    return sum(int(gpus // tensor_parallel) for gpus in cluster.node_gpus or (cluster.gpus,))
+
+
 def _engines_alone(cluster: Cluster, engines: int | None, tensor_parallel: int) -> Placement:
     """As many engines as the GPUs have room for, or as are asked for."""
-    nodes = cluster.node_gpus or (cluster.gpus,)
-    most = sum(int(gpus // tensor_parallel) for gpus in nodes)
+    most = _room(cluster, tensor_parallel)
     if (engines or 1) > most:
         raise ResourceError(
             f"{engines or 1} engines of {tensor_parallel} GPUs: Ray's nodes have room for {most}; "
@@ -242,8 +259,9 @@ def _check_colocated(
             f"rollout.tensor_parallel={tensor_parallel} with rollout.placement=colocated: there an "
             "engine has one GPU; set tensor_parallel to 1 or placement to disaggregated"
         )
-    # With fewer engines, two trainers would fit on a GPU without an engine.
-    if engines != cluster.gpus or (trainers or engines) > engines:
+    # Engines must fill whole nodes, since two trainers would fit on a GPU without an engine.
+    whole_nodes = accumulate(cluster.node_gpus or (cluster.gpus,))
+    if engines not in whole_nodes or (trainers or engines) > engines:
         raise ResourceError(
             f"rollout.placement=colocated puts one engine and at most one trainer on each of Ray's "
             f"{cluster.gpus:g} GPUs: set rollout.engines={cluster.gpus:g} and train.workers to no "

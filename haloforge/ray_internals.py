@@ -22,6 +22,7 @@ PARTS = {
     **dict.fromkeys(("parameter", "ray_constants", "services", "state", "worker"), "ray._private"),
     "StreamingExecutor": "ray.data._internal.execution.streaming_executor",
     "PlacementGroupCleanerCallback": "ray.train.v2._internal.callbacks.placement_group_callback",
+    "ControllerCallback": "ray.train.v2._internal.execution.callback",
     "_TorchBackend": "ray.train.torch.config",
     "_get_global_client": "ray.serve.context",
     "replica": "ray.serve._private",

@@ -4,19 +4,22 @@
 #   halo-forge raft train --config jobs/grpo.yaml
 #
 # The settings come from "Replicating DeepCoder with Tinker": tinker_cookbook/recipes/code_rl in
-# github.com/thinking-machines-lab/tinker-cookbook at 0cc638fc. It reports 33.8% pass@1 on
+# github.com/thinking-machines-lab/tinker-cookbook at 320e1c06. It reports 33.8% pass@1 on
 # LiveCodeBench v6 before and 42.7% after these 100 steps. docs/raft.md says what differs here.
 model: Qwen/Qwen3-4B-Instruct-2507
 language: python
 rollout:
   max_tokens: 24576
   max_model_len: 32768
+  stop_at_fence: false  # this model writes drafts and examples before its last program
 train:
   max_length: 32768
   schedule: constant
   warmup_ratio: 0
+  adam_beta2: 0.95
   lora:
     rank: 32
+    dropout: 0
 raft:
   prompts: data/deepcoder.jsonl
   output: models/grpo
@@ -27,6 +30,7 @@ raft:
   temperature: 1.0
   learning_rate: 4.0e-5
   keep_adapters: 2
+  filter_overlong_prompts: true
 plan:
   gpus_per_node: 8
   cpus_per_node: 96

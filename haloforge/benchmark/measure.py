@@ -22,6 +22,7 @@ from haloforge.model.probe import stored_check
 from haloforge.model.trained_on import trained_on
 from haloforge.observe.environment import environment
 from haloforge.runtime.default_model import FORMER_GPU_DEFAULT
+from haloforge.runtime.prompts import prompt_lengths, require_context
 from haloforge.runtime.readiness import check_judges
 from haloforge.runtime.repairing import repair_and_judge
 from haloforge.runtime.sampling import Draw, draw_and_judge
@@ -100,6 +101,9 @@ def benchmark(
             f"{settings.benchmark.protocol}"
         )
     _warn_of_training(session, policy, problems, title)
+    if not server and (fresh or not stored_identity(output)):
+        lengths = prompt_lengths(session, policy, problems)
+        require_context(session, policy, lengths, sampling, has_begun=False)
     check_judges(session, problems)
     run = open_run(output, identity, fresh, noted)
     save_settings(settings, output)

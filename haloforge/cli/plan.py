@@ -6,6 +6,7 @@ from typing import Any
 import click
 
 from haloforge.cli.options import LOCAL, given_options, setting, settings_of
+from haloforge.console.names import plural
 from haloforge.console.output import json_option, show
 
 
@@ -27,8 +28,8 @@ def plan_command(measured: Path | None, as_json: bool, **options: Any) -> None:
     """Estimates a run's memory, disk space and time, without a cluster.
 
     It shows where engines, trainers and verifiers would run, and whether they fit. Describe the
-    machines with settings such as plan.nodes, plan.gpus_per_node and plan.gpu_memory_gb. The exit
-    code is 3 if the run does not fit.
+    machines with settings such as plan.nodes, plan.gpus_per_node and plan.gpu_memory_gb. Without
+    them, the plan is for this machine and its GPUs. The exit code is 3 if the run does not fit.
 
     \b
     Example:
@@ -39,7 +40,12 @@ def plan_command(measured: Path | None, as_json: bool, **options: Any) -> None:
         click.echo("Planning ...")  # not on standard error, where a refusal is the only line
     from haloforge.plan.fit import plan
     from haloforge.plan.table import plan_json, plan_text
+    from haloforge.runtime.memory import with_local_gpus
 
+    described, settings = settings, with_local_gpus(settings)
+    if settings is not described and not as_json:
+        gpus = plural(settings.plan.gpus_per_node, "GPU")
+        click.echo(f"Using this machine's {gpus}, as plan.gpus_per_node is not set.")
     planned = plan(settings, measured)
     show(as_json, lambda: plan_json(planned), lambda: plan_text(planned, settings))
     planned.require_fit()

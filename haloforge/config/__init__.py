@@ -91,6 +91,9 @@ class SftSettings(Section):
     """Number of epochs for SFT. Overrides `train.epochs`."""
     learning_rate: float | None = Field(None, gt=0)
     """Learning rate for SFT. Overrides `train.learning_rate`."""
+    filter_overlong_prompts: bool = True
+    """Leave out conversations whose prompt fills `train.max_length`, and report their number. If
+    false, such a conversation is an error."""
 
 
 class Settings(Section):

@@ -11,7 +11,8 @@ class PlanSettings(Section):
     nodes: int = Field(1, ge=1)
     """Number of nodes for engines and trainers."""
     gpus_per_node: int = Field(0, ge=0)
-    """Number of GPUs per node. With 0, everything runs on CPUs."""
+    """Number of GPUs per node. With 0, everything runs on CPUs. If you do not set it,
+    `halo-forge plan` uses the number and memory of this machine's GPUs."""
     gpu_memory_gb: float = Field(79, gt=0)
     """Memory of each GPU, in GB of 2^30 bytes. A card sold as 80 GB has 79."""
     cpus_per_node: int | None = Field(None, ge=1)

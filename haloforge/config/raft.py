@@ -147,6 +147,10 @@ class RaftSettings(Section):
     """Train on a problem's `reference` solution if neither the policy nor a teacher solved it."""
     distill_reward_weight: float = Field(0.0, ge=0, allow_inf_nan=False)
     """Weight of the GRPO loss that the `distill` objective adds to the KL divergence."""
+    filter_overlong_prompts: bool = False
+    """Leave out problems whose prompt leaves no room for a full completion in
+    `rollout.max_model_len`, or fills `train.max_length`. If false, they are reported at the
+    start."""
 
     def problems_in_cycle(self, problems: int) -> int:
         """How many of this many problems a cycle takes."""

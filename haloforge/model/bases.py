@@ -32,6 +32,7 @@ _PATTERNS = ["*.json", "*.safetensors", "*.model", "*.txt", "*.jinja", "README.m
 _CACHED_BYTES = 2**25  # a smaller file is hashed faster than the cache is written
 _OTHER_FORMS = ["*/*", "consolidated*"]  # the same weights in other formats
 _HUB_ID = re.compile(r"[\w-][\w.-]*/[\w.-]+(@[\w./-]+)?", re.ASCII)
+_SHA256 = re.compile(r"[0-9a-f]{64}")
 _COMMIT = re.compile(r"[0-9a-f]{40}")
 
 
@@ -196,7 +197,7 @@ def files_digest(folder: Path) -> str:
     for path in paths:
         stat = path.stat()
         key = f"{path.resolve()}:{stat.st_size}:{stat.st_mtime_ns}"
-        if (found := cache.get(key)) is None:
+        if (found := cache.get(key) or _hub_sha256(path)) is None:
             with path.open("rb") as handle:
                 found = hashlib.file_digest(handle, "sha256").hexdigest()
             if stat.st_size >= _CACHED_BYTES:
@@ -206,3 +207,10 @@ def files_digest(folder: Path) -> str:
         kept = {key: cache[key] for key in cache if os.path.exists(key.rsplit(":", 2)[0])}  # noqa: PTH110
         write_atomic(cache_file, json.dumps(kept | new, indent=0))
     return digest(*parts)
+
+
+def _hub_sha256(path: Path) -> str | None:
+    """The SHA-256 of a large file in the hub's cache, which stores the file under that name."""
+    blob = path.resolve()
+    in_cache = blob.parent.name == "blobs" and blob.parents[1].name.startswith("models--")
+    return blob.name if in_cache and _SHA256.fullmatch(blob.name) else None

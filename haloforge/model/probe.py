@@ -105,9 +105,10 @@ class Probe(BaseModel):
             raise ValueError("expected one log-probability for each token but the first")
         return self
 
-    def check(self, logprobs: Sequence[float], dtype: str) -> PolicyCheck:
+    def check(self, logprobs: Sequence[float], dtype: str, merged: bool = True) -> PolicyCheck:
         """Compares `logprobs`, which a loaded policy computed in `dtype` for the probe or for its
-        first tokens, with those of the trainer."""
+        first tokens, with those of the trainer. An adapter that is not `merged` must match a
+        trainer in bf16 up to rounding, however large its update has grown."""
         stored = (self.base, self.start, self.trained, self.perturbed)
         base, start, trained, perturbed = (np.array(each[: len(logprobs)]) for each in stored)
         # Broken weights give NaN, which would pass every comparison below.
@@ -118,7 +119,9 @@ class Probe(BaseModel):
         elif dtype != "bfloat16":
             rounding /= _FINER_THAN_BF16
         update, error = _rms(trained - base), _rms(loaded - trained)
-        tolerance = max(_TOLERATED * rounding, _TOLERATED_OF_UPDATE * update)
+        tolerance = _TOLERATED * rounding
+        if merged or self.in_fp32 or dtype != "bfloat16":
+            tolerance = max(tolerance, _TOLERATED_OF_UPDATE * update)
         if self.in_fp32 and dtype == "float32":
             # Without TF32 one of the three matches far better, which shows the real rounding error.
             nearest = min(_rms(loaded - each) for each in (base, start, trained))

@@ -21,3 +21,5 @@ Qwen/Qwen2.5-Coder-14B-Instruct: *fourteen
 Qwen/Qwen2.5-Coder-32B: &thirty_two
   {model_type: qwen2, hidden_size: 5120, intermediate_size: 27648, num_hidden_layers: 64, num_attention_heads: 40, num_key_value_heads: 8, vocab_size: 152064, max_position_embeddings: 32768, tie_word_embeddings: false}
 Qwen/Qwen2.5-Coder-32B-Instruct: *thirty_two
+Qwen/Qwen3-4B-Instruct-2507:
+  {model_type: qwen3, hidden_size: 2560, intermediate_size: 9728, num_hidden_layers: 36, num_attention_heads: 32, num_key_value_heads: 8, head_dim: 128, vocab_size: 151936, max_position_embeddings: 262144, tie_word_embeddings: true}

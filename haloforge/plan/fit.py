@@ -19,7 +19,7 @@ from haloforge.plan.nodes import (
     seat,
     seat_verifiers,
 )
-from haloforge.plan.room import Memory, listed, memory_of
+from haloforge.plan.room import Memory, listed, memory_of, worth_persisting
 from haloforge.plan.shape import shape_of, teacher_shape
 
 
@@ -59,7 +59,10 @@ def plan_on(nodes: list[Node], settings: Settings, measured: Path | None = None)
     seats = seat(nodes, placement)
     judges = fleet_of(nodes, settings.verify, settings.raft.side_by_side)
     seat_verifiers(seats, judges, settings.verify)
-    memory = memory_of(shape_of(settings), seats, placement, settings)
+    policy = shape_of(settings)
+    if worth_persisting(policy, seats, placement, settings):
+        placement = placement.with_persistent_trainers()
+    memory = memory_of(policy, seats, placement, settings)
     rates = with_computed(rates_of(settings, measured), settings, placement, memory)
     samples, stages, unknown = 0, [], None
     try:
@@ -72,7 +75,8 @@ def plan_on(nodes: list[Node], settings: Settings, measured: Path | None = None)
     misfits = [*memory.misfits.values()]
     teacher = None
     if shape := teacher_shape(settings):
-        teacher = memory_of(shape, seats, placement, settings)
+        stay = placement.trainers_stay and placement.short_cycles
+        teacher = memory_of(shape, seats, replace(placement, trainers_stay=stay), settings)
         # A node holds no trainer of the teacher, although engines leave room for one on a GPU.
         alone = memory_of(shape, seats, replace(placement, trainers_stay=False), settings)
         on_engines = teacher.misfits.get("engine"), alone.misfits.get("sample")

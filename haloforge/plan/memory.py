@@ -6,6 +6,7 @@ side (the constants below).
 """
 
 from dataclasses import dataclass
+from functools import partial
 from math import inf
 
 from haloforge.config import Settings
@@ -108,23 +109,31 @@ def tuned_for_gpu(
     return train.on(gpu=True)
 
 
-def trainer_gpu(shape: Shape, settings: Settings, placement: Placement) -> tuple[Items, Items]:
-    """Bytes of a trainer on its GPU, and in the host's memory.
-
-    For the largest possible micro-batch, all of it answers. A sequence may have twice the length of
-    the longest row (`StepPlan.micro_batches`).
-    """
-    train = settings.train.on(gpu=placement.gpus_per_trainer > 0)
+def _largest_micro_batches(shape: Shape, train: TrainSettings) -> list[tuple[int, int]]:
+    """The tokens and the mask's length of the two micro-batches that may take the most memory: one
+    that is filled with packed rows, and one of the longest rows (see `StepPlan.micro_batches`)."""
     assert train.micro_batch_tokens is not None
-    longest = 2 * train.max_length
-    tokens = min(max(train.micro_batch_tokens, longest), train.batch_for() * longest)
-    if train.micro_batch_size:
-        tokens = train.micro_batch_size * longest
-    gpu = trainer_memory(shape.size, train, placement.trainers, tokens, tokens)
-    if shape.teacher:  # its logits, and the policy's with their gradient, in the models' dtype
-        width = 2 if train.dtype == "bf16" else 4
-        gpu["teacher"] = shape.teacher * width
-        gpu["logits for distillation"] = 3 * tokens * shape.size.vocabulary * width
+    row, count = train.max_length, train.micro_batch_size
+    sequence = min(train.micro_batch_tokens, 2 * row)
+    is_masked = (count or 1) > 1 or row > shape.size.window
+    return [
+        (count * sequence if count else train.micro_batch_tokens, sequence),
+        ((count or 1) * row, row if is_masked else 0),
+    ]
+
+
+def trainer_gpu(shape: Shape, settings: Settings, placement: Placement) -> tuple[Items, Items]:
+    """Bytes of a trainer on its GPU, and in the host's memory, for the largest possible
+    micro-batch with a loss on every token."""
+    train = settings.train.on(placement.gpus_per_trainer > 0, longest=settings.train.max_length)
+    memory = partial(trainer_memory, shape.size, train, placement.trainers)
+    peaks = (
+        memory(tokens, predicted=tokens, mask_length=mask_length, teacher=shape.teacher_size)
+        for tokens, mask_length in _largest_micro_batches(shape, train)
+    )
+    gpu = max(peaks, key=lambda items: sum(items.values()))
+    if shape.teacher:
+        gpu["teacher"] = shape.teacher * (2 if train.dtype == "bf16" else 4)
     offloaded = ["optimizer"] if train.cpu_offload else []
     own = read_deepspeed(train.deepspeed) if train.deepspeed else {}
     zero = deepspeed_config(train, own)["zero_optimization"]

@@ -18,13 +18,14 @@ _TOLERANCE = 1e-9  # bookings are fractions
 @dataclass(frozen=True)
 class Node:
     """A node's CPUs and GPUs, and its memory and that of each GPU, in 2^30 bytes. `only_verifies`
-    says that it has no GPU where others have."""
+    says that it has no GPU where others have. `id` is Ray's id of a node that exists."""
 
     cpus: float
     gpus: int
     memory_gb: float
     gpu_memory_gb: float
     only_verifies: bool = False
+    id: str = field(default="", compare=False)
 
 
 @dataclass
@@ -98,10 +99,34 @@ def placed(cluster: Cluster, settings: Settings, trains: bool = True) -> Placeme
         trains,
         short_cycles,
     )
-    # Only a frozen base that is not sharded can leave a GPU that an engine needs.
-    can_rest = train.use_lora and train.zero_stage < 3
-    stay = trains and short_cycles and (can_rest or not found.engines_sleep)
-    return replace(found, trainers_stay=stay)
+    return replace(found, trainers_stay=trains and short_cycles and can_persist(found, settings))
+
+
+def can_persist(placement: Placement, settings: Settings) -> bool:
+    """Whether trainers can stay up while engines sample. Only a frozen base that is not sharded can
+    leave a GPU that an engine needs."""
+    can_offload = settings.train.use_lora and settings.train.zero_stage < 3
+    return can_offload or not placement.engines_sleep
+
+
+def assign_nodes(placement: Placement, seats: Sequence[Seats], overlap: bool) -> Placement:
+    """`placement` with the ids of its GPU nodes, and with a node for each engine and trainer.
+
+    Ray chooses a node by the sum of its free GPU fractions, so it would send a colocated engine to
+    a node where no single GPU has room (https://github.com/ray-project/ray/issues/52133). It would
+    also scatter ZeRO's trainers. Ray still chooses for a run that leaves whole GPUs free, as it
+    knows which of them other jobs use, and with `overlap`, as such a run cannot pause to move.
+    """
+    seats = [each for each in seats if each.node.id]
+    placement = replace(placement, nodes=tuple(each.node.id for each in seats))
+    takes_all = placement.gpus_per_trainer and not any(any(each.gpus) for each in seats)
+    if overlap or not (placement.engines_sleep or takes_all):
+        return placement
+    return replace(
+        placement,
+        engine_nodes=tuple(each.node.id for each in seats for _ in range(each.engines)),
+        trainer_nodes=tuple(each.node.id for each in seats for _ in range(each.trainers)),
+    )
 
 
 def fleet_of(nodes: Sequence[Node], settings: VerifySettings, overlap: bool = False) -> Fleet:

@@ -2,16 +2,20 @@
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from math import inf
 
 from haloforge.config import Settings
 from haloforge.errors import InputError
 from haloforge.placement import Placement
 from haloforge.plan import memory
 from haloforge.plan.memory import GB, PROCESS_GB, Host, Items
-from haloforge.plan.nodes import Seats
+from haloforge.plan.nodes import Seats, can_persist
 from haloforge.plan.shape import Shape
 from haloforge.rollout.vllm_engine import VLLM_SHARE
 from haloforge.train.settings import TrainSettings
+
+# Persistent trainers must leave this fraction of the KV cache, and may fill this much of a node.
+_KEPT_CACHE, _HOST_FILLS = 0.85, 0.7
 
 
 @dataclass(frozen=True)
@@ -70,6 +74,27 @@ def memory_of(
         result.misfits["trainer"] = misfit
     result.misfits.update(_host_misfits(result.hosts, seats))
     return result
+
+
+def worth_persisting(
+    shape: Shape, seats: list[Seats], placement: Placement, settings: Settings
+) -> bool:
+    """Whether trainers on GPUs should stay up between long cycles. That saves a start in each
+    cycle, so it must not cost the engines much of their KV cache."""
+    # With overlap a new trainer checks the engines against the older policy that they sampled from.
+    if settings.raft.side_by_side or settings.train.load_in_4bit:
+        return False
+    if not (placement.gpus_per_trainer and can_persist(placement, settings)):
+        return False
+    restarted, persistent = (
+        memory_of(shape, seats, each, settings, process_gb=0)
+        for each in (placement, placement.with_persistent_trainers())
+    )
+    assert restarted.kv_sequences is not None and persistent.kv_sequences is not None
+    keeps_cache = _KEPT_CACHE * restarted.kv_sequences <= persistent.kv_sequences < inf
+    hosts = zip(persistent.hosts, seats, strict=True)
+    has_room = all(host.most[1] <= _HOST_FILLS * each.node.memory_gb * GB for host, each in hosts)
+    return keeps_cache and has_room and not persistent.misfits
 
 
 def _check_shape(shape: Shape, settings: Settings) -> None:
@@ -158,7 +183,7 @@ def _trainer_misfit(
         ways.append("set train.zero_stage=3")
     if train.zero_stage == 3:
         ways.append(f"raise train.workers (now {placement.trainers})")
-    if not train.load_in_4bit and train.use_lora:
+    if not train.load_in_4bit and train.use_lora and train.zero_stage < 3:
         ways.append("set train.load_in_4bit=true")
     return (
         f"a trainer takes {total / GB:.1f} GB of its GPU ({listed(trainer)}); it has "

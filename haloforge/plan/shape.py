@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import yaml
 
 from haloforge.config import Settings
-from haloforge.errors import InputError
+from haloforge.errors import InputError, first_line
 from haloforge.model.adapter import find_info
 from haloforge.model.architecture import causal_config, layer_configs, require_unquantised
 from haloforge.model.bases import check_name, default_base
@@ -25,6 +25,7 @@ from haloforge.train.objectives import find_objective
 if TYPE_CHECKING:
     from haloforge.train.model import ModelSize
 
+_HUB_S = 10
 _ANY_LENGTH = 2**20  # of a model without positions, such as a recurrent one
 
 
@@ -43,6 +44,10 @@ class Shape(NamedTuple):
     max_positions: int
     merged_whole: bool = False
     teacher: int = 0
+    teacher_size: "ModelSize | None" = None
+
+    def with_teacher(self, teacher: "Shape") -> "Shape":
+        return self._replace(teacher=teacher.parameters, teacher_size=teacher.size)
 
     @property
     def parameters(self) -> int:
@@ -57,12 +62,12 @@ class Shape(NamedTuple):
 
 def shape_of(settings: Settings) -> Shape:
     """The shape of the model that `settings` begin with, as they train it. Raises InputError where
-    nothing on this machine describes it."""
+    neither this machine nor the hub describes it."""
     name = settings.raft.checkpoint or settings.model
     name = name or default_base(settings.plan.gpus_per_node)[0]
     shape = _named(name, settings, settings.plan.architecture)
     teacher = teacher_shape(settings) if _distills(settings) else None
-    return shape._replace(teacher=teacher.parameters) if teacher else shape
+    return shape.with_teacher(teacher) if teacher else shape
 
 
 def teacher_shape(settings: Settings) -> Shape | None:
@@ -77,8 +82,14 @@ def shape_at(policy: Policy, settings: Settings) -> Shape:
     config = _read(base.path / "config.json")
     shape = _shape(base.name, config, str(base.path), policy.adapter, settings)
     if settings.raft.teacher and _distills(settings):
-        return shape._replace(teacher=_parameters(settings.raft.teacher))
+        return shape.with_teacher(_resolved(settings.raft.teacher))
     return shape
+
+
+def max_positions(policy: Policy) -> int:
+    """The longest context that the base of `policy` supports, in tokens."""
+    path = policy.base.path
+    return _positions(causal_config(_read(path / "config.json"), str(path)).get_text_config())
 
 
 def _distills(settings: Settings) -> bool:
@@ -86,9 +97,9 @@ def _distills(settings: Settings) -> bool:
 
 
 @cache
-def _parameters(name: str) -> int:
-    """Those of a model's base, which is downloaded if it is not on this disk."""
-    return shape_at(resolve_policy(name), Settings()).parameters
+def _resolved(name: str) -> Shape:
+    """The shape of a model, which is downloaded if it is not on this disk."""
+    return shape_at(resolve_policy(name), Settings())
 
 
 def _named(name: str, settings: Settings, architecture: str | None) -> Shape:
@@ -141,7 +152,7 @@ def _positions(text: Any) -> int:
 
 def _find_config(name: str, architecture: str | None) -> tuple[dict[str, Any], str]:
     """The config of `name`, and its source: the file `architecture`, the model's own folder, the
-    Hugging Face cache on this disk, or the configs that haloforge ships."""
+    Hugging Face cache on this disk, the configs that haloforge ships, or the hub."""
     if architecture is not None:
         path = Path(architecture).expanduser()
         return _read(path / "config.json" if path.is_dir() else path), str(path)
@@ -157,13 +168,28 @@ def _find_config(name: str, architecture: str | None) -> tuple[dict[str, Any], s
         cached = try_to_load_from_cache(model, "config.json", revision=revision or None)
     if isinstance(cached, str):
         return _read(Path(cached)), "the Hugging Face cache"
-    known = shipped()
-    if model not in known:
+    if model in shipped():
+        return shipped()[model], "the configurations included in haloforge"
+    return _read(_fetch_config(name)), "the Hugging Face hub"
+
+
+def _fetch_config(name: str) -> Path:
+    from httpx2 import HTTPError
+    from huggingface_hub import HfApi, hf_hub_download
+    from huggingface_hub.errors import HFValidationError
+    from huggingface_hub.utils.tqdm import disable_progress_bars
+
+    model, _, revision = name.partition("@")
+    try:
+        # A download would retry for half a minute if the hub cannot be reached.
+        commit = HfApi().model_info(model, revision=revision or "main", timeout=_HUB_S).sha
+        with disable_progress_bars():
+            return Path(hf_hub_download(model, "config.json", revision=commit))
+    except (HTTPError, HFValidationError, OSError) as error:
         raise InputError(
-            f"model '{name}' is not on this disk, and not among the {len(known)} whose config.json "
-            "haloforge ships: plan.architecture=PATH names its config.json"
-        )
-    return known[model], "the configurations included in haloforge"
+            f"model '{name}' is not on this disk, and its config.json could not be fetched from "
+            f"the Hugging Face hub ({first_line(error)}): plan.architecture=PATH names that file"
+        ) from None
 
 
 @cache

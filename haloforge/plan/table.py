@@ -146,7 +146,9 @@ def plan_json(found: Plan) -> dict[str, Any]:
             "parameters": shape.parameters,
             "trained": shape.size.trained,
         },
-        "placement": asdict(found.placement),
+        "placement": {
+            name: value for name, value in asdict(found.placement).items() if "nodes" not in name
+        },
         "verifiers": asdict(found.fleet),
         "nodes": [
             {name: getattr(seats, name) for name in ("engines", "trainers", "verifiers")}

@@ -61,7 +61,6 @@ def raft(session: Session, policy: Policy, output: Path, fresh: bool = False) ->
     run = _Run.open(session, policy, output, fresh)
     with session.observer.run(output, "raft", session.settings.model_dump(mode="json")):
         began = time.time()
-        session.check_memory(policy, "engines", "trainers")
         chosen = session.settings.raft
         evaluate = ["evaluate"] if chosen.eval_prompts is not None else []
         parts = ["sample_and_verify", "select", "train", *evaluate]
@@ -250,7 +249,7 @@ class _Run(Opened):
         if most >= length and (cycle == 1 or not short):
             lines.append(
                 f"completions may have {most:,} tokens, but training truncates prompt and "
-                f"completion at train.max_length={length:,}; raise that setting"
+                f"completion at train.max_length={length:,}; raise that setting in the next run"
             )
         return lines
 

@@ -8,6 +8,7 @@ from haloforge.config import save_settings
 from haloforge.model.policy import Policy
 from haloforge.raft import difficulty
 from haloforge.raft.derived import as_begun, raft_objective, raft_sampling, raft_training
+from haloforge.raft.lengths import fitting_problems
 from haloforge.raft.rollouts import Rollouts
 from haloforge.raft.teacher import Teacher
 from haloforge.raft.teaching import teacher_of
@@ -30,7 +31,9 @@ _NO_IDENTITY = {
     *("temperature", "epochs", "learning_rate", "objective"),
     *("output", "cycles", "min_samples", "eval_prompts", "eval_samples", "patience", "budget"),
     *("overlap", "eval_every", "keep_adapters", "teacher", "teacher_model"),
+    "filter_overlong_prompts",
 }
+_LONG_COMPLETION = 4096  # tokens, which is far more than a program alone takes
 
 
 @dataclass(frozen=True)
@@ -57,7 +60,22 @@ class Opened(Rollouts):
         check_trainable(policy, training)
         if chosen.problems_per_cycle:
             warmup_steps(chosen.cycles, training)  # raises before anything is sampled
-        teacher = teacher_of(session, policy)
+        if sampling.stop_at_fence and sampling.max_tokens >= _LONG_COMPLETION:
+            session.report.warn(
+                f"raft: warning: completions may have {sampling.max_tokens:,} tokens, but end at "
+                "their first code block, even if that is a draft or an example; for a model that "
+                "reasons in plain text, start the run with rollout.stop_at_fence=false"
+            )
+        # The checks come before the run is stored, so that their advice needs no --fresh.
+        teacher, num_chosen = teacher_of(session, policy), len(problems)
+        problems = fitting_problems(
+            session,
+            policy,
+            problems,
+            teacher=teacher if isinstance(teacher, Policy) else None,
+            resumed=output if not fresh and begun_with(output) else None,
+        )
+        session.check_memory(policy, "engines", "trainers")
         check_judges(session, problems)
         system = policy.system_prompt(settings.system)
         # All that determines the samples of every cycle; the number of cycles may grow.
@@ -91,6 +109,12 @@ class Opened(Rollouts):
         if excluded:
             identity["excluded"] = excluded
             session.report.say(f"raft: {excluded} problems left out, as {chosen.exclude} says")
+        if overlong := num_chosen - len(problems):
+            identity["overlong_prompts"] = overlong
+            session.report.say(
+                f"raft: {overlong:,} of {num_chosen:,} problems left out, as their prompts are too "
+                "long (raft.filter_overlong_prompts)"
+            )
         if exposed := sum(problem.judge == "program" for problem in problems):
             session.report.say(
                 f"raft: {exposed} problems have judge 'program', which runs a program in the same "

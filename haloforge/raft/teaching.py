@@ -24,6 +24,7 @@ from haloforge.store.layout import TEACHER
 from haloforge.store.remote import saved
 from haloforge.store.shards import read_judged
 from haloforge.store.storage import is_served
+from haloforge.tasks.chat import trained_end_id
 from haloforge.train.objectives import find_objective
 
 MEASURED = 64
@@ -51,8 +52,20 @@ def teacher_of(session: Session, policy: Policy) -> Policy | Server | None:
                 f"({different:,} of {len(own):,} tokens differ); distillation needs the same, "
                 "while raft.objective=raft works with any teacher"
             )
+        _compare_end_tokens(session, policy, teacher)
     session.check_memory(teacher, "engines")
     return teacher
+
+
+def _compare_end_tokens(session: Session, policy: Policy, teacher: Policy) -> None:
+    tokenizers = (session.tokenizer(each.base) for each in (policy, teacher))
+    own, other = (each.convert_ids_to_tokens(trained_end_id(each)) for each in tokenizers)
+    if own != other:
+        session.report.warn(
+            f"raft: warning: {policy.name} ends a completion with {own}, but the teacher with "
+            f"{other}. Distillation penalizes the policy's end token, so its completions may stop "
+            "ending. Use two instruct models or two base models"
+        )
 
 
 def compare_teacher(

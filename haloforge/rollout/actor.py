@@ -155,7 +155,8 @@ class EngineActor:
         if settings.check_policy and (probe := policy.probe):
             with _exit_if_dead(engine):
                 logprobs = await engine.score(probe.token_ids[: settings.max_model_len - 1])
-            self._check = probe.check(logprobs, engine.dtype)
+            merged = not (self._spec.lora_rank and policy.adapter)
+            self._check = probe.check(logprobs, engine.dtype, merged)
             self._check.require(f"in the engine, {policy.name}", SKIP_CHECK)
         self._checked = policy.digest
 

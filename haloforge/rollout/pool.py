@@ -9,6 +9,7 @@ from typing import Any
 import ray
 from ray.actor import ActorHandle
 from ray.exceptions import GetTimeoutError, RayError, RayTaskError
+from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
 from haloforge.errors import HaloforgeError, InfraError, first_line
 from haloforge.model.bases import Base
@@ -219,7 +220,7 @@ def _places(engines: Sequence[ActorHandle]) -> Iterator[tuple[ActorHandle, tuple
 
 def actor_options(rank: int, settings: RolloutSettings, placement: Placement) -> dict[str, Any]:
     """Ray's options for the actor of engine number `rank`."""
-    return {
+    options: dict[str, Any] = {
         "name": name_of(rank),
         "num_cpus": placement.cpus_per_engine,
         "num_gpus": placement.gpus_per_engine,
@@ -228,6 +229,10 @@ def actor_options(rank: int, settings: RolloutSettings, placement: Placement) ->
         "max_restarts": settings.max_restarts,
         "max_task_retries": 0,  # `Dispatch` sends the request to another engine
     }
+    if placement.engine_nodes:  # it dies with that node, and the session places engines again
+        node = placement.engine_nodes[rank]
+        options["scheduling_strategy"] = NodeAffinitySchedulingStrategy(node, soft=False)
+    return options
 
 
 def name_of(rank: int) -> str:

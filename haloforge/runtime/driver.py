@@ -68,6 +68,12 @@ def ask_driver(loaded: Path = LOADED) -> Driver | None:
         return Driver(version, problem=str(error)) if version else None
 
 
+def gpu_sizes() -> list[float]:
+    """Memory of this machine's GPUs, in 2^30 bytes, the largest first."""
+    driver = ask_driver()
+    return sorted((gpu.memory_gb for gpu in driver.gpus), reverse=True) if driver else []
+
+
 def _version(loaded: Path) -> str:
     try:
         match = re.search(r"\b\d{3}\.\d+(\.\d+)?\b", loaded.read_text())

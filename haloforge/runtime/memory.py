@@ -1,5 +1,6 @@
 """Whether a model fits the memory of Ray's nodes, checked before anything starts there."""
 
+import os
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
@@ -11,22 +12,30 @@ from haloforge.placement import Part, Placement
 from haloforge.plan.nodes import Node, seat
 from haloforge.plan.room import memory_of
 from haloforge.plan.shape import shape_at
-from haloforge.runtime.driver import ask_driver
+from haloforge.runtime.driver import gpu_sizes as gpu_sizes
 from haloforge.runtime.each_node import NodeInfo, on_each
 
 # The keys of `Memory.misfits` that concern each part.
 _PHASES = {"engines": ("engine", "swap the policy"), "trainers": ("trainer", "train")}
 
 
-def gpu_sizes() -> list[float]:
-    """Memory of this machine's GPUs, in 2^30 bytes, the largest first."""
-    driver = ask_driver()
-    return sorted((gpu.memory_gb for gpu in driver.gpus), reverse=True) if driver else []
-
-
 def gpu_memory_gb() -> float | None:
     """Memory of this machine's smallest GPU; None where the driver lists none."""
     return min(gpu_sizes(), default=None)
+
+
+def with_local_gpus(settings: Settings) -> Settings:
+    """`settings` with this machine's GPUs in `plan`, unless `plan.gpus_per_node` is set."""
+    given = settings.plan.model_fields_set
+    if "gpus_per_node" in given or not (sizes := gpu_sizes()):
+        return settings
+    if (visible := os.environ.get("CUDA_VISIBLE_DEVICES")) is not None:  # Ray obeys it too
+        sizes = sizes[: sum(each.strip() not in ("", "-1") for each in visible.split(","))]
+    if not sizes:
+        return settings
+    local = {"gpus_per_node": len(sizes), "gpu_memory_gb": round(sizes[-1], 2)}
+    plan = settings.plan.model_copy(update={name: local[name] for name in local.keys() - given})
+    return settings.model_copy(update={"plan": plan})
 
 
 def with_gpu_memory(computing: Sequence[tuple[NodeInfo, Node]]) -> list[Node]:

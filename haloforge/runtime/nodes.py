@@ -20,25 +20,40 @@ import yaml
 
 from haloforge.config import NodeKind, RaySettings, Settings
 from haloforge.console.progress import Report
-from haloforge.errors import ResourceError
+from haloforge.errors import InputError, ResourceError
 from haloforge.model.policy import Policy
 from haloforge.placement import Cluster, Fleet, Part, Placement, fleet, place_replicas
-from haloforge.plan.nodes import Node, cluster_of, placed, seat
+from haloforge.plan.nodes import Node, assign_nodes, cluster_of, placed, seat
+from haloforge.ray_internals import state
 from haloforge.runtime.each_node import NodeInfo, alive_nodes
 from haloforge.runtime.versions import check_torch_builds, check_versions
 
 Resources = Mapping[str, float]
 Bundles = list[dict[str, float]]
 _T = TypeVar("_T")
+_COMPUTING = "engines and trainers"
 _POLL_S = 2.0
 _REPORT_S = 15.0
 # Describes the cluster that `ray up` started; on its head, where a job's driver runs.
 _LAUNCHED = Path("~/ray_bootstrap_config.yaml")
 
 
-def living() -> list[dict[str, float]]:
-    """The resources of each node that is alive."""
-    return [node["Resources"] for node in alive_nodes()]
+class NodeResources(dict[str, float]):
+    """The resources of a node that exists, with its `id` and the number of its `busy_gpus`."""
+
+    def __init__(self, node: NodeInfo, busy_gpus: float = 0) -> None:
+        super().__init__(node["Resources"])
+        self.id, self.busy_gpus = str(node["NodeID"]), busy_gpus
+
+
+def living() -> list[NodeResources]:
+    """The resources of each node that is alive. Nodes with fewer busy GPUs come first."""
+    nodes = [NodeResources(node) for node in alive_nodes()]
+    if sum("GPU" in node for node in nodes) > 1:
+        free = state.available_resources_per_node()
+        for node in nodes:
+            node.busy_gpus = node.get("GPU", 0) - free.get(node.id, node).get("GPU", 0)
+    return sorted(nodes, key=lambda node: node.busy_gpus)
 
 
 def all_that_may_be(settings: RaySettings) -> list[Resources]:
@@ -71,6 +86,7 @@ class Nodes:
         self._requested: dict[str, Bundles] = {}
         self._releasing = threading.Lock()
         self._same_versions: set[str] | None = None  # ids of nodes; None: not compared
+        self._with_memory: dict[str, Node] = {}  # by id
         self._had_room: set[str] = set()
         self._cuda_builds: set[str] | None = None  # ids of nodes; None: not checked
 
@@ -95,15 +111,50 @@ class Nodes:
         ResourceError, with the numbers, where they do not fit."""
         gpus = self.gpus()
         placement = self._wait_for(
-            "engines and trainers",
+            _COMPUTING,
             lambda nodes: placement_on(nodes, self._settings, gpus, self._trains),
             _bundles,
         )
         self._require_cuda(placement)
         return placement
 
+    def replanned(self, current: Placement) -> Placement | None:
+        """A new placement if GPU nodes have come or gone in a way that matters to `current`.
+
+        After a loss it has fewer engines than `rollout.engines` if it must. If even that does not
+        fit, it waits for nodes and raises as `placement` does.
+        """
+        if not current.nodes:
+            return None
+        now = [node for node in living() if _computes(node, True, current.resource)]
+        alive = {node.id for node in now}
+        if alive == {*current.nodes}:
+            return None
+        # A new node may have come for another job, unless Ray has moved our lost workers there.
+        has_lost = not alive >= {*current.nodes}
+        busy = {node.id for node in now if node.busy_gpus} - {*current.nodes}
+        taken = busy if current.engine_nodes or not has_lost else set()
+        layout = "colocated" if current.engines_sleep else "disaggregated"
+        rollout = self._settings.rollout.model_copy(update={"engines": None, "placement": layout})
+        any_number = self._settings.model_copy(update={"rollout": rollout})
+
+        def find(nodes: Sequence[Resources]) -> Placement:
+            nodes = [node for node in nodes if node_of(node).id not in taken]
+            with suppress(ResourceError):
+                return placement_on(nodes, self._settings, True, self._trains)
+            return placement_on(nodes, any_number, True, self._trains) if has_lost else current
+
+        # The request to the autoscaler does not shrink, so that it replaces a lost node.
+        requested = self._requested.get(_COMPUTING, [])
+        new = self._wait_for(_COMPUTING, find, lambda new: max(requested, _bundles(new), key=len))
+        is_intact = alive >= {*current.engine_nodes, *current.trainer_nodes}
+        if is_intact and (new.engines, new.trainers) == (current.engines, current.trainers):
+            return None
+        self._require_cuda(new)
+        return new
+
     def room_for_replicas(self, bases: int) -> Placement:
-        """The same where each of so many bases is served, and nothing trains."""
+        """As `placement`, if this many bases are served and nothing trains."""
         gpus = self.gpus()
         placement = self._wait_for(
             "replicas", lambda nodes: replicas_on(nodes, self._settings, gpus, bases), _bundles
@@ -141,12 +192,36 @@ class Nodes:
         # Imports torch, which verifiers do without.
         from haloforge.runtime.memory import check_memory
 
-        check_memory(_measured(placement), placement, policy, self._settings, parts)
+        check_memory(self._measured(placement), placement, policy, self._settings, parts)
+
+    def trainers_persist(self, placement: Placement, policy: Policy) -> bool:
+        """Whether the trainers of `policy` should stay up between long cycles."""
+        from haloforge.plan.room import worth_persisting  # imports torch
+        from haloforge.plan.shape import shape_at
+
+        if not placement.gpus_per_trainer or placement.short_cycles or policy.quantised:
+            return False
+        seats, settings = seat(self._measured(placement), placement), self._settings
+        try:
+            return worth_persisting(shape_at(policy, settings), seats, placement, settings)
+        except InputError:  # such as for a teacher that lacks the layers which LoRA adapts
+            return False
 
     def gpu_memory_gb(self, placement: Placement) -> float | None:
         """The memory of the smallest GPU that `placement` may use, or None if it is not known."""
-        sizes = [node.gpu_memory_gb for node in _measured(placement) if node.gpus]
+        sizes = [node.gpu_memory_gb for node in self._measured(placement) if node.gpus]
         return min(sizes) if sizes and max(sizes) < float("inf") else None
+
+    def _measured(self, placement: Placement) -> list[Node]:
+        """The nodes that `placement` may use, with the memory of their GPUs. A node is asked until
+        it has answered once."""
+        from haloforge.runtime.memory import with_gpu_memory  # imports torch
+
+        infos, known = _infos(placement), self._with_memory
+        answered = {name for name, node in known.items() if node.gpu_memory_gb < float("inf")}
+        new = [(n, node_of(NodeResources(n))) for n in infos if n["NodeID"] not in answered]
+        known |= {node.id: node for node in with_gpu_memory(new)}
+        return [known[info["NodeID"]] for info in infos]
 
     def fleet(self) -> Fleet:
         """The verifiers that may be started now; waits for their nodes if those may still come.
@@ -225,14 +300,9 @@ class Nodes:
 def _infos(placement: Placement) -> list[NodeInfo]:
     """The living nodes that the engines and trainers of `placement` may use."""
     gpus, resource = placement.gpus_per_engine > 0, placement.resource
-    return [info for info in alive_nodes() if _computes(info["Resources"], gpus, resource)]
-
-
-def _measured(placement: Placement) -> list[Node]:
-    """The same nodes, with the memory of their GPUs."""
-    from haloforge.runtime.memory import with_gpu_memory  # imports torch
-
-    return with_gpu_memory([(info, node_of(info["Resources"])) for info in _infos(placement)])
+    usable = [info for info in alive_nodes() if _computes(info["Resources"], gpus, resource)]
+    order = {node: number for number, node in enumerate(placement.nodes)}
+    return sorted(usable, key=lambda info: order.get(info["NodeID"], len(order)))
 
 
 def _bundles(placed: Placement) -> Bundles:
@@ -241,6 +311,8 @@ def _bundles(placed: Placement) -> Bundles:
         (placed.engines, placed.cpus_per_engine, placed.gpus_per_engine),
         (placed.trainers, placed.cpus_per_trainer, placed.gpus_per_trainer),
     ]
+    if placed.engines_sleep:  # the autoscaler adds up fractions, and would start too few nodes
+        parts = [(placed.engines, placed.cpus_per_engine, 1.0)]
     return [
         {"CPU": cpus, **({"GPU": gpus} if gpus else {}), **placed.steering}
         for count, cpus, gpus in parts
@@ -249,7 +321,9 @@ def _bundles(placed: Placement) -> Bundles:
 
 
 def _computing(nodes: Sequence[Resources], gpus: bool, resource: str | None) -> list[Node]:
-    return [node_of(node) for node in nodes if _computes(node, gpus, resource)]
+    """The largest come first, so that trainers span as few nodes as possible."""
+    usable = (node_of(node) for node in nodes if _computes(node, gpus, resource))
+    return sorted(usable, key=lambda node: -node.gpus)
 
 
 def _computes(node: Resources, gpus: bool, resource: str | None) -> bool:
@@ -262,7 +336,7 @@ def node_of(resources: Resources) -> Node:
     # Ray books up to a third of what is free for its object store, which a run hardly uses.
     memory = resources.get("memory", float("inf")) + resources.get("object_store_memory", 0.0)
     cpus, gpus = resources.get("CPU", 0.0), int(resources.get("GPU", 0))
-    return Node(cpus, gpus, memory / 2**30, float("inf"))
+    return Node(cpus, gpus, memory / 2**30, float("inf"), id=getattr(resources, "id", ""))
 
 
 def placement_on(
@@ -297,7 +371,7 @@ def _seated(
         raise ResourceError(f"no node has {'a GPU' if gpus else 'a CPU'}{named}")
     found = find(replace(cluster_of(computing), local_cores=os.cpu_count() or 1))
     if gpus:  # an actor's GPUs have to be on one node; for CPUs `place` checks that
-        seat(computing, found)
+        found = assign_nodes(found, seat(computing, found), settings.raft.overlap)
     return replace(found, resource=resource)
 
 

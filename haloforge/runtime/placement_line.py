@@ -1,9 +1,13 @@
-"""The line that tells the user how a run uses its GPUs and CPUs."""
+"""The lines that tell the user how a run uses its GPUs and CPUs."""
+
+from collections.abc import Iterator
 
 import ray
 
 from haloforge.console.names import plural
 from haloforge.placement import Placement
+from haloforge.rollout.engine import computed_dtype
+from haloforge.rollout.settings import RolloutSettings
 from haloforge.train.settings import ENOUGH_STEPS, ROWS_OF_GPU
 
 
@@ -18,6 +22,8 @@ def placement_line(place: Placement, max_num_seqs: int, verifiers: int, rows: in
         f"{plural(int(total['GPU']), 'GPU')}; up to "
         f"{plural(verifiers, 'verifier')} on {total['CPU']:g} CPUs"
     )
+    if place.short_cycles:  # a step has the samples of its cycle
+        return line
     sharing = place.engines if place.engines_sleep else place.trainers
     if (rows or ROWS_OF_GPU) >= ROWS_OF_GPU * sharing or not place.gpus_per_trainer:
         return line
@@ -32,3 +38,23 @@ def placement_line(place: Placement, max_num_seqs: int, verifiers: int, rows: in
         f"{line}; train.batch_size={rows} decides what is learned, so it does not grow with "
         f"the GPUs{wait}, which {ROWS_OF_GPU * sharing} would fill"
     )
+
+
+def change_line(old: Placement, new: Placement) -> str:
+    """Says why a run is placed again, and what it continues with."""
+    changes = {"lost": {*old.nodes} - {*new.nodes}, "added": {*new.nodes} - {*old.nodes}}
+    why = ", ".join(f"{plural(len(ids), 'GPU node')} {how}" for how, ids in changes.items() if ids)
+    trainers = f" and {plural(new.trainers, 'trainer')}" if new.gpus_per_trainer else ""
+    return f"placement: {why}; the run continues with {plural(new.engines, 'engine')}{trainers}"
+
+
+def fallback_lines(rollout: RolloutSettings, place: Placement, kind: str) -> Iterator[str]:
+    """Says in what engines of this `kind` differ from those that `rollout` asks for."""
+    dtype = rollout.dtype
+    if computed_dtype(dtype, not place.gpus_per_engine, rollout.upcast_on_cpu) != dtype:
+        yield f"this CPU has no instructions for {dtype}, so they compute in float32"
+    if kind == "transformers" and rollout.engine == "auto":
+        yield (
+            "vLLM is not installed, so transformers generates, more slowly; "
+            "`halo-forge setup` installs it"
+        )

@@ -12,7 +12,6 @@ from typing import Any, Self
 
 import ray
 
-from haloforge.errors import InputError
 from haloforge.files.jsonl import View
 from haloforge.groups import JudgedTables
 from haloforge.model.policy import Policy
@@ -26,6 +25,8 @@ from haloforge.rollout.stage import Done, RepairRequests, Requests, pass_request
 from haloforge.runtime import judging
 from haloforge.runtime.coordinators import Pass
 from haloforge.runtime.judging import Tally, counted, in_passes, judge_each
+from haloforge.runtime.prompts import encode_prompts, require_context
+from haloforge.runtime.recovery import require_nodes, surviving_node_loss
 from haloforge.runtime.session import Session
 from haloforge.schema import Outcome, Problem, Repair
 from haloforge.store.layout import ENGINE_RESTARTS, EVAL
@@ -42,8 +43,7 @@ from haloforge.store.shards import (
     stored_restarts,
     working_seconds,
 )
-from haloforge.tasks.chat import begun_answer, encode_prefix, opened_reasoning, render_prompt
-from haloforge.tasks.problems import UNTESTED, answer_start
+from haloforge.tasks.problems import UNTESTED
 from haloforge.tasks.repair import asked_again
 from haloforge.verify.problems import SharedProblems
 from haloforge.verify.settings import VerifySettings
@@ -92,6 +92,10 @@ def draw_and_judge(session: Session, draw: Draw) -> bool:
     than the policy was trained with; ResourceError where no node may verify, InfraError when no
     engine is left.
     """
+    return surviving_node_loss(session, partial(_draw_and_judge, session, draw))
+
+
+def _draw_and_judge(session: Session, draw: Draw) -> bool:
     folder, title, problems, repairs = draw.folder, draw.title, draw.problems, draw.repairs
     by_id = {problem.problem_id: problem for problem in problems}
     verify = session.settings.verify.model_copy(update={"raw": True} if draw.raw else {})
@@ -150,6 +154,8 @@ def draw_and_judge(session: Session, draw: Draw) -> bool:
         tally, left = Tally(session, stage, tested), left_of(draw.budget, spent)
 
         def sampled_and_judged() -> JudgedTables:
+            # After a loss, the remaining engines are still busy with the last pass's requests.
+            require_nodes(session.placement.engine_nodes, title)
             most = pass_requests(pool)  # each repair has a prompt of its own, which is made here
             numbers = done.left(most if repairs else max(judging.PASS_ROWS, most))
             fleet, own, staying = session.fleet, verify.own(), None
@@ -227,7 +233,7 @@ class _EngineWatch:
         self._pool.note_first_token()
         if restarts := self._pool.new_restarts():
             died = f"{self._title}: {restarts} engines died"
-            self._report.say(f"{died} and were restarted; their requests were sent again")
+            self._report.say(f"{died}; their requests were sent again")
             self._observer.restarted(ENGINE, restarts)
             total = stored_restarts(self._folder) + restarts
             self.note = f"engines restarted: {total}"
@@ -268,29 +274,8 @@ def _stored(folder: Path, ids: frozenset[str]) -> Iterator[dict[str, Any]]:
 
 def _prompts(session: Session, draw: Draw, problems: Sequence[Problem]) -> list[Prompt]:
     """The prompts of `problems`, in their order."""
-    tokenizer = session.tokenizer(draw.policy.base)
-    system = draw.policy.system_prompt(session.settings.system)
-    reasoning = opened_reasoning(tokenizer)
-    limit, most = session.settings.rollout.max_model_len, draw.sampling.most_tokens
-    prompts = []
-    for problem in problems:
-        start = answer_start(problem, tokenizer)
-        if problem.prefix is None:
-            render = begun_answer if problem.extraction == "evalplus" else render_prompt
-            ids = render(tokenizer, problem.turns(system), start)
-            opened = "" if start.strip() else reasoning
-            prompt = Prompt(ids, start, tuple(problem.stop) or None, opened)
-        else:
-            ids = encode_prefix(tokenizer, problem.prefix)
-            prompt = Prompt(ids, start, tuple(problem.stop), may_reason=False)
-        prompts.append(prompt)
-    sizes = [len(prompt.token_ids) for prompt in prompts]
-    if sizes and max(sizes) + most > limit:
-        longest = problems[sizes.index(max(sizes))].problem_id
-        in_benchmark = session.settings.benchmark.max_tokens == draw.sampling.max_tokens
-        raise InputError(
-            f"problem '{longest}': the longest prompt, {max(sizes)} tokens, and {most} completion "
-            f"tokens exceed rollout.max_model_len={limit}; raise it and train.max_length, or lower "
-            f"{'benchmark' if in_benchmark else 'rollout'}.max_tokens"
-        )
+    prompts = [*encode_prompts(session, draw.policy, problems)]
+    pairs = zip(problems, prompts, strict=True)
+    lengths = {problem.problem_id: len(prompt.token_ids) for problem, prompt in pairs}
+    require_context(session, draw.policy, lengths, draw.sampling, has_begun=True)
     return prompts

@@ -23,16 +23,17 @@ from haloforge.model.lora import is_plain
 from haloforge.model.policy import Policy
 from haloforge.observe.observer import Observer
 from haloforge.placement import Fleet, Part, Placement
-from haloforge.rollout.engine import NOT_ON_CPU, computed_dtype
+from haloforge.rollout.engine import NOT_ON_CPU
 from haloforge.rollout.pool import EnginePool
 from haloforge.rollout.swap import Swap, choose_swap
 from haloforge.runtime.connection import connect, log_folder
 from haloforge.runtime.connection import ray_logs as ray_logs
 from haloforge.runtime.default_model import default_model, policy_of_run
 from haloforge.runtime.nodes import Nodes
-from haloforge.runtime.placement_line import placement_line
+from haloforge.runtime.placement_line import change_line, fallback_lines, placement_line
 from haloforge.tasks.chat import end_of_turn_ids
 from haloforge.train.settings import NEEDS_OF_4BIT
+from haloforge.train.stalls import StallWatch
 
 if TYPE_CHECKING:
     from transformers import PreTrainedTokenizerBase
@@ -52,8 +53,8 @@ class Session:
     as many as judging took so far: each new pool of them begins with so many. Unless it `trains`,
     all GPUs are for engines. `expected_rank` is the largest rank of the adapters that engines will
     be asked for, if known. `ran_out_of_memory` says that a trainer did, on its GPU. If a run
-    has begun in the folder `resumes`, the default model is the one that it began with. In a run
-    of short cycles `trainer_pool` and `verifier_pool` keep their workers.
+    has begun in the folder `resumes`, the default model is the one that it began with. During RAFT,
+    `trainer_pool` and `verifier_pool` may keep their workers from cycle to cycle.
     """
 
     def __init__(self, settings: Settings, trains: bool = True) -> None:
@@ -70,6 +71,7 @@ class Session:
         self.told_adapted = False
         self.trainer_pool: TrainerPool | None = None
         self.verifier_pool: VerifierPool | None = None
+        self.stalls = StallWatch()
         self._trains = trains
         self._nodes = Nodes(settings, self.report, trains)
         self._pool: EnginePool | None = None
@@ -82,6 +84,7 @@ class Session:
         self._closing = ExitStack()
         self._tokenizers: dict[tuple[str, str | None, str], PreTrainedTokenizerBase] = {}
         self._placement: Placement | None = None
+        self._trainers_persist = False  # between long cycles, beside the engines that run
         self._fitting: set[tuple[str, bool, Part]] = set()
 
     def __enter__(self) -> Self:
@@ -131,6 +134,27 @@ class Session:
             self._placement = self._nodes.placement()
         return self._placement
 
+    def follow_nodes(self, idle: bool = False) -> bool:
+        """Places the run again if GPU nodes have come or gone, and returns whether it did. All
+        workers then end, and start when they are next needed. With `raft.overlap` another thread
+        may be using them, so the caller must know that they are `idle`."""
+        if self._placement is None or (self.settings.raft.overlap and not idle):
+            return False
+        if (new := self._nodes.replanned(self._placement)) is None:
+            return False
+        self.report.say(change_line(self._placement, new))
+        self._stop_workers()
+        self._placement = new
+        self._fitting.clear()
+        return True
+
+    def _stop_workers(self) -> None:
+        if self._pool is not None:
+            self._stop_engines(self._pool)
+        for pool in (self.trainer_pool, self.verifier_pool):
+            if pool is not None:
+                pool.stop()
+
     @property
     def fleet(self) -> Fleet:
         """The verifiers that may be started now. Raises ResourceError where no node may verify."""
@@ -159,6 +183,8 @@ class Session:
             and not self.placement.gpus_per_trainer
         ):
             raise ResourceError(NEEDS_OF_4BIT)
+        if "trainers" in parts:  # a stage begins, so no worker is in use
+            self.follow_nodes(idle=True)
         kind = policy.base.digest, policy.adapter is None
         unchecked = [part for part in parts if (*kind, part) not in self._fitting]
         if unchecked and self.settings.ray.check_memory:
@@ -179,6 +205,10 @@ class Session:
         place = self.placement
         if place.engines_sleep and self._pool is None:
             place = replace(place, gpus_per_trainer=1.0)  # or Ray would put two on one GPU
+        if not self.engine_starts and self.trainer_pool is None:
+            place = replace(place, trainer_nodes=())  # SFT alone may share the cluster
+        if self._trainers_persist and self.trainer_pool is not None:
+            place = place.with_persistent_trainers()
         engines = self._pool.alive() if self._pool is not None else 0
         self._nodes.room_for_trainers(replace(place, engines=engines))
         return place
@@ -217,6 +247,7 @@ class Session:
 
     def engines(self, policy: Policy) -> EnginePool:
         """The engines, ready to sample from `policy`; started where they do not run on its base."""
+        self.follow_nodes()
         if self._pool is not None and not self._fits(policy):
             self.report.say(f"engines: restarted, as those that run cannot load {policy.name}")
             self._stop_engines(self._pool)
@@ -256,7 +287,8 @@ class Session:
 
     def _left_to_trainers(self, policy: Policy) -> float:
         """The fraction of a GPU's memory that resting trainers keep."""
-        if not (self.placement.trainers_stay and self.placement.engines_sleep):
+        place = self.placement
+        if not (place.engines_sleep and (place.trainers_stay or self._trainers_persist)):
             return 0.0
         from haloforge.plan.memory import GB, resting_trainer  # imports torch
         from haloforge.plan.shape import shape_at
@@ -267,7 +299,7 @@ class Session:
     def _stop_engines(self, pool: EnginePool) -> None:
         self.observer.engines(None)
         pool.stop()
-        self._pool = None
+        self._pool, self._trainers_persist = None, False
 
     def _fits(self, policy: Policy) -> bool:
         """Whether the running engines can load `policy` in place. Its base is theirs, and they have
@@ -317,13 +349,12 @@ class Session:
 
     def rest_engines(self) -> None:
         """Puts engines that share GPUs with trainers to sleep until they are next used."""
+        self.follow_nodes()
         if self._pool is None or not self.placement.engines_sleep:
             return
         self._pool.sleep()
-        if len(self._pool.engines) < self.placement.engines:
-            # Two trainers would share a GPU that has none. The others start again where all fit.
-            self._stop_engines(self._pool)
-            self._placement = None
+        if len(self._pool.engines) < self.placement.engines and not self.follow_nodes():
+            self._stop_workers()  # or two trainers would share the GPU that has no engine
 
     def _start_engines(self, policy: Policy) -> EnginePool:
         place, base, (rollout, reason) = self.placement, policy.base, self._swap(policy)
@@ -335,6 +366,7 @@ class Session:
         self.report.say(f"engines: starting {place.engines} on {base.name} (up to two minutes) ...")
         self._lora_rank = max(self.settings.train.lora.rank, policy.lora_rank, self.expected_rank)
         stop_ids = end_of_turn_ids(self.tokenizer(base))
+        self._trainers_persist = self._nodes.trainers_persist(place, policy)
         try:
             left = self._left_to_trainers(policy)
             pool = EnginePool.start(base, rollout, stop_ids, place, self._lora_rank, left)
@@ -352,19 +384,8 @@ class Session:
             else:
                 raise
             return self._start_engines(policy)
-        if (
-            computed_dtype(rollout.dtype, not place.gpus_per_engine, rollout.upcast_on_cpu)
-            != rollout.dtype
-        ):
-            self.report.say(
-                f"engines: this CPU has no instructions for {rollout.dtype}, so they compute in "
-                "float32"
-            )
-        if pool.kind == "transformers" and rollout.engine == "auto":
-            self.report.say(
-                "engines: vLLM is not installed, so transformers generates, more slowly; "
-                "`halo-forge setup` installs it"
-            )
+        for line in fallback_lines(rollout, place, pool.kind):
+            self.report.say(f"engines: {line}")
         if place.gpus_per_engine:
             self.report.say(self._shares(pool))
         self.engine_starts += 1

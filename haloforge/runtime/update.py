@@ -2,8 +2,9 @@
 
 import json
 import shutil
-from collections.abc import Iterable, Sequence
-from dataclasses import replace
+import time
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -19,6 +20,7 @@ from haloforge.observe.activity import TRAINER
 from haloforge.placement import Placement
 from haloforge.plan.memory import tuned_for_gpu
 from haloforge.plan.shape import shape_at
+from haloforge.runtime.recovery import require_nodes, surviving_node_loss
 from haloforge.runtime.session import Session
 from haloforge.schema import Message, digest
 from haloforge.store.layout import METRICS, OPTIMIZER, TENSORBOARD, training_folder
@@ -32,6 +34,7 @@ from haloforge.train.settings import ROWS_OF_GPU, TrainSettings
 from haloforge.train.trainer import RUN_ID, TrainResult, train
 
 _BATCH = "batch.json"
+_CHECK_NODES_S = 2.0
 
 
 def update_policy(
@@ -63,75 +66,32 @@ def update_policy(
     Raises what `train` raises.
     """
     moments = optimizer and (Moments.read(optimizer[0]) if optimizer[0] else Moments())
-    session.rest_engines()
-    place = session.room_for_trainers()
     work = training_folder(target)
-    asked, settings = settings, fitted(settings, len(rows), place, _begun_with(work))
-    plan, workers = StepPlan.of([1] * len(rows), settings), settings.workers or 1
     title = f"train {stage}" + (f" cycle {cycle}" if cycle else "")
-    if plan.batch_size != asked.batch_for():
-        write_atomic(work / _BATCH, json.dumps({"batch_size": plan.batch_size}))
-        session.report.say(
-            f"{title}: steps of {plan.batch_size} rows on {workers} workers, as {len(rows):,} rows "
-            "make enough of them; train.batch_size sets another size"
-        )
     template = ensure_template(session.tokenizer(policy.base))
-    if not session.told_adapted:
-        session.told_adapted = True
-        size = shape_at(policy, session.settings.model_copy(update={"train": settings})).size
-        trained = f"{size.trained:,} of {size.parameters:,} parameters"
-        session.report.say(f"{title}: trains {trained} ({size.adapted})")
-    session.observer.trainers(workers)
-    with session.report.stage(title, plan.num_steps, "steps") as progress:
-        shown = 0
 
-        def on_step(step: StepMetrics) -> None:
-            nonlocal shown
-            if step.step <= shown:  # a second try reports the steps of the first again
-                return
-            shown = step.step
-            held_out = "" if step.eval_loss is None else f", held out {step.eval_loss:.3f}"
-            progress.advance(1, f"loss {step.loss:.3f}{held_out}", total=step.num_steps)
-            session.observer.trained(step, workers)
+    def start(**placed: Any) -> TrainResult:
+        return train(
+            (row if isinstance(row, dict) else {"messages": list(row)} for row in rows),
+            base_path=policy.base.path,
+            adapter_path=policy.adapter,
+            output=work,
+            validation=View(validation, lambda index: {"messages": list(validation[index])}),
+            places=places_of(policy, *([sampler] if sampler else [])),
+            objective=objective,
+            sampler=(sampler.base.path, sampler.adapter) if sampler else None,
+            template=template,
+            moments=moments,
+            **placed,
+        )
 
-        def train_with(chosen: TrainSettings) -> TrainResult:
-            return train(
-                (row if isinstance(row, dict) else {"messages": list(row)} for row in rows),
-                policy.base.path,
-                policy.adapter,
-                work,
-                chosen,
-                place.cpus_per_trainer,
-                place.threads_per_trainer,
-                on_step,
-                partial(session.observer.restarted, TRAINER, 1),
-                place.gpus_per_trainer,
-                View(validation, lambda index: {"messages": list(validation[index])}),
-                place.steering,
-                places_of(policy, *([sampler] if sampler else [])),
-                objective,
-                (sampler.base.path, sampler.adapter) if sampler else None,
-                template,
-                moments,
-                session.trainer_pool,
-            )
-
-        fastest = tuned(session, policy, settings, place)
-        try:
-            result = train_with(fastest)
-        except TrainerMemoryError:
-            if fastest.on(gpu=True) == settings.on(gpu=True):
-                raise
-            session.ran_out_of_memory = True
-            session.report.warn(
-                f"{title}: warning: a GPU ran out of memory, although the estimate fit; training "
-                "resumes with the settings that need the least memory"
-            )
-            result = train_with(settings)
+    training_run = _Training(session, policy, len(rows), work, title, start)
+    result, batch_size = surviving_node_loss(session, partial(training_run.run, settings))
     if cycle and (cut := result.cut_rows + result.dropped_rows):
         session.report.warn(
             f"{title}: warning: {cut:,} of {len(rows):,} samples were cut or left out, although "
-            f"their rewards are for whole completions: raise train.max_length={settings.max_length}"
+            "their rewards are for whole completions: in the next run raise train.max_length "
+            f"(now {settings.max_length})"
         )
     training = {name: value for name, value in vars(result).items() if value is not None}
     del training["path"], training["checkpoints"]
@@ -146,7 +106,7 @@ def update_policy(
         system=system,
         chat_template=template,
         config=session.settings.model_dump(mode="json"),
-        training={"rows": len(rows), "batch_size": plan.batch_size, **training, **(facts or {})},
+        training={"rows": len(rows), "batch_size": batch_size, **training, **(facts or {})},
         versions=installed_versions(),
     )
     shutil.copy(work / METRICS, result.path)
@@ -163,6 +123,97 @@ def update_policy(
     if settings.use_lora:  # without asking the hub for the base again
         return resolve_policy(str(target), lambda _: replace(policy.base, template_options={}))
     return resolve_policy(str(target))
+
+
+@dataclass
+class _Training:
+    """Places a training of this many `rows` on the session's nodes, and reports on it. `start`
+    calls `train` with the arguments that depend on the placement."""
+
+    session: Session
+    policy: Policy
+    rows: int
+    work: Path
+    title: str
+    start: Callable[..., TrainResult]
+    _observed: int = 0
+    _nodes_checked_at: float = 0.0
+
+    def run(self, asked: TrainSettings) -> tuple[TrainResult, int]:
+        """Trains or resumes, and returns the result and the batch size."""
+        session = self.session
+        session.rest_engines()
+        place = session.room_for_trainers()
+        settings = fitted(asked, self.rows, place, _begun_with(self.work))
+        plan, workers = StepPlan.of([1] * self.rows, settings), settings.workers or 1
+        if plan.batch_size != asked.batch_for():
+            write_atomic(self.work / _BATCH, json.dumps({"batch_size": plan.batch_size}))
+            session.report.say(
+                f"{self.title}: steps of {plan.batch_size} rows on {workers} workers, as "
+                f"{self.rows:,} rows make enough of them; train.batch_size sets another size"
+            )
+        if not session.told_adapted:
+            session.told_adapted = True
+            whole = session.settings.model_copy(update={"train": settings})
+            size = shape_at(self.policy, whole).size
+            trained = f"{size.trained:,} of {size.parameters:,} parameters"
+            session.report.say(f"{self.title}: trains {trained} ({size.adapted})")
+        session.observer.trainers(workers)
+        with session.report.stage(self.title, plan.num_steps, "steps") as progress:
+            shown = 0
+
+            def on_step(step: StepMetrics) -> None:
+                nonlocal shown
+                session.stalls.stepped(step.seconds)
+                if step.step > shown:  # a second try reports the steps of the first again
+                    shown = step.step
+                    held_out = "" if step.eval_loss is None else f", held out {step.eval_loss:.3f}"
+                    progress.advance(1, f"loss {step.loss:.3f}{held_out}", total=step.num_steps)
+                if step.step > self._observed:
+                    self._observed = step.step
+                    session.observer.trained(step, workers)
+
+            return self._train(settings, place, on_step), plan.batch_size
+
+    def _train(
+        self, settings: TrainSettings, place: Placement, on_step: Callable[[StepMetrics], None]
+    ) -> TrainResult:
+        """Trains with the fastest settings, and with the safest if those run out of memory."""
+        session, nodes = self.session, place.trainer_nodes[: settings.workers]
+        start = partial(
+            self.start,
+            cpus_per_worker=place.cpus_per_trainer,
+            threads_per_worker=place.threads_per_trainer,
+            gpus_per_worker=place.gpus_per_trainer,
+            steering=place.steering,
+            nodes=nodes,
+            pool=session.trainer_pool if place.trainers_stay else None,
+            on_step=on_step,
+            on_restart=partial(session.observer.restarted, TRAINER, 1),
+            on_wait=partial(self._watch, nodes),
+        )
+        fastest = tuned(session, self.policy, settings, place)
+        session.stalls.begin()
+        try:
+            return start(settings=fastest)
+        except TrainerMemoryError:
+            if fastest.on(gpu=True) == settings.on(gpu=True):
+                raise
+            session.ran_out_of_memory = True
+            session.report.warn(
+                f"{self.title}: warning: a GPU ran out of memory, although the estimate fit; "
+                "training resumes with the settings that need the least memory"
+            )
+            return start(settings=settings)
+
+    def _watch(self, nodes: Sequence[str]) -> None:
+        """Warns of a stuck step. Raises InfraError if one of the workers' `nodes` is lost, since
+        Ray Train would wait for it."""
+        if warning := self.session.stalls.warning():
+            self.session.report.warn(f"{self.title}: warning: {warning}")
+        if time.monotonic() - self._nodes_checked_at > _CHECK_NODES_S:
+            self._nodes_checked_at = time.monotonic()
+            require_nodes(nodes, self.title)
 
 
 def fitted(

@@ -127,7 +127,8 @@ class AdapterServer(LLMServer):
             adapter = self.engine._oai_models.lora_requests[model_id] if model_id else None
             tokens = probe.token_ids[: llm.model_config.max_model_len - 1]
             dtype = str(llm.model_config.dtype).removeprefix("torch.")
-            check = probe.check(await prompt_logprobs(llm, tokens, adapter), dtype)
+            logprobs = await prompt_logprobs(llm, tokens, adapter)
+            check = probe.check(logprobs, dtype, merged=adapter is None)
             _logger.info("%s: policy check: %s", model_id or self._llm_config.model_id, check)
         self._checks[model_id] = check
         return check

@@ -3,6 +3,7 @@
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -11,18 +12,22 @@ from haloforge.benchmark.measure import benchmark
 from haloforge.benchmark.results import Result, alike
 from haloforge.benchmark.summary import summarize
 from haloforge.config import Settings
-from haloforge.model.policy import Policy
+from haloforge.model.policy import Policy, resolve_policy
 from haloforge.raft.cycle import raft
 from haloforge.raft.held_out import best_policy
+from haloforge.raft.lengths import fitting_problems
 from haloforge.runtime.session import Session
 from haloforge.stages.preflight import check_pipeline
-from haloforge.stages.sft import sft
+from haloforge.stages.sft import check_lengths, read_inputs, sft
 from haloforge.store.clock import StageTimer
 from haloforge.store.layout import SECONDS
 from haloforge.store.outputs import archive, claim
 from haloforge.store.remote import run_folder
 from haloforge.store.run import stored_identity, write_atomic
+from haloforge.store.storage import is_served
 from haloforge.tasks.measured import with_long_context
+from haloforge.tasks.problems import choose_problems
+from haloforge.tasks.sft import common_system
 
 SUMMARY = "summary.json"
 _STAGES = "benchmark base", "sft", "benchmark sft", "raft", "benchmark raft"
@@ -53,6 +58,8 @@ def pipeline(settings: Settings, fresh: bool = False) -> dict[str, Result]:
         if _of_another(first, base):  # begun when that was ignored
             base = session.policy(None)
         session.check_memory(base, "engines", "trainers")
+        if not stored_identity(first):
+            _check_lengths(session, base)
         start = f"SFT on {settings.sft.data}, then RAFT" if settings.sft.data else "RAFT"
         sources = f"{settings.raft.prompts}, measured on {settings.benchmark.prompts}"
         session.report.say(f"pipeline: {start} on {sources}")
@@ -86,6 +93,18 @@ def pipeline(settings: Settings, fresh: bool = False) -> dict[str, Result]:
         }
         write_atomic(output / SUMMARY, json.dumps(summary, indent=2) + "\n")
     return results
+
+
+def _check_lengths(session: Session, policy: Policy) -> None:
+    """Raises the InputError that SFT or RAFT would raise for a long prompt hours later."""
+    settings, name = session.settings, session.settings.raft.teacher
+    if settings.sft.data:
+        inputs = read_inputs(settings)
+        check_lengths(session, policy, inputs)
+        policy = replace(policy, system=common_system(inputs[0]))  # as SFT's result will have it
+    teacher = resolve_policy(name) if name and not is_served(name) else None
+    problems = choose_problems(settings.raft, settings.language).problems
+    fitting_problems(session, policy, problems, teacher)
 
 
 def _of_another(folder: Path, policy: Policy) -> bool:

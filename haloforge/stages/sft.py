@@ -15,9 +15,10 @@ from haloforge.runtime.update import check_trainable, fitted, is_trained, tuned,
 from haloforge.schema import Message, digest, digest_of
 from haloforge.store.layout import FINAL
 from haloforge.store.run import identity_of, open_run, stored_identity
-from haloforge.tasks.chat import ensure_template
+from haloforge.tasks.chat import encode_example, ensure_template
 from haloforge.tasks.keys import question_digest
 from haloforge.tasks.sft import common_system, hold_out, read_sft
+from haloforge.train.examples import encode_rows
 from haloforge.train.settings import NOT_LEARNED, TrainSettings
 
 if TYPE_CHECKING:
@@ -43,14 +44,19 @@ def sft(session: Session, policy: Policy, output: Path, fresh: bool = False) -> 
     }
     if held_out:
         identity["validation"] = digest_of(held_out)
+    target = output / FINAL
+    # The checks come before the run is stored, so that their advice needs no --fresh.
+    if fresh or not stored_identity(output):
+        for line in check_lengths(session, policy, (rows, held_out, training)):
+            session.report.warn(f"sft: warning: {line}")
+    if fresh or not target.is_dir():
+        session.check_memory(policy, "trainers")
     run = open_run(output, identity, fresh, {"weights": policy.digest})
     save_settings(settings, output)
-    target = output / FINAL
     if is_trained(target):
         session.report.say(f"sft: {target} already exists")
         session.report.reused()
         return resolve_policy(str(target))
-    session.check_memory(policy, "trainers")
     observed = session.observer.run(output, "sft", settings.model_dump(mode="json"))
     with observed, session.observer.phase("train"):
         return update_policy(
@@ -66,6 +72,42 @@ def sft(session: Session, policy: Policy, output: Path, fresh: bool = False) -> 
             validation=held_out,
             questions=(question_digest(row[:-1]) for row in rows),
         )
+
+
+def check_lengths(session: Session, policy: Policy, inputs: Inputs) -> list[str]:
+    """Encodes every conversation, and returns warnings about those that `train.max_length` cuts or
+    leaves out. Raises InputError for an invalid one, if none is left, and for an overlong prompt
+    without `sft.filter_overlong_prompts`."""
+    rows, held_out, training = inputs
+    tokenizer, limit, warnings = session.tokenizer(policy.base), training.max_length, []
+    for purpose, conversations in (("train", rows), ("validate", held_out))[: 1 + bool(held_out)]:
+        examples, dropped = encode_rows(
+            ({"messages": list(row)} for row in conversations),
+            policy.base.path,
+            limit,
+            cpus_per_task=min(1, session.placement.cpus_per_trainer),
+            purpose=purpose,
+            thoughts=training.thoughts,
+            template=ensure_template(tokenizer),
+        )
+        of_all = f"of {len(conversations):,} conversations to {purpose} on"
+        if dropped and not session.settings.sft.filter_overlong_prompts:
+            first = next(
+                number
+                for number, row in enumerate(conversations, 1)
+                if encode_example(tokenizer, row, limit, thoughts=training.thoughts) is None
+            )
+            raise InputError(
+                f"the prompts of {dropped:,} {of_all}, such as number {first}, fill "
+                f"train.max_length={limit}; raise it, or set sft.filter_overlong_prompts=true"
+            )
+        cut = int((examples.length >= limit).sum())
+        if dropped or cut:
+            warnings.append(
+                f"{of_all}, train.max_length={limit} truncates {cut:,}, and leaves out {dropped:,} "
+                "whose prompt is too long"
+            )
+    return warnings
 
 
 def inputs_of(settings: Settings, output: Path) -> Inputs:
@@ -113,7 +155,6 @@ class Preview:
 def preview(session: Session, policy: Policy, batch: bool, numbers: bool) -> Preview:
     """What `sft` would train on, with what its first `batch` and its `numbers` need."""
     from haloforge.train.estimate import estimate
-    from haloforge.train.examples import encode_rows
     from haloforge.train.plan import StepPlan, warmup_steps
 
     rows, _, training = read_inputs(session.settings)
@@ -129,7 +170,7 @@ def preview(session: Session, policy: Policy, batch: bool, numbers: bool) -> Pre
     )
     place = session.placement
     training = tuned(session, policy, fitted(training, len(rows), place), place)
-    training = training.on(gpu=place.gpus_per_trainer > 0)
+    training = training.on(gpu=place.gpus_per_trainer > 0, longest=int(examples.length.max()))
     warmup_steps(StepPlan.of(examples.lengths(), training).num_steps, training)
     workers = training.workers or 1
     sizes = None

@@ -11,7 +11,7 @@ from haloforge.files.formats import format_of
 from haloforge.files.specs import read_text
 from haloforge.files.streams import read_objects
 from haloforge.languages import LANGUAGES as LANGUAGES
-from haloforge.schema import Problem, digest
+from haloforge.schema import Problem, digest, digest_of
 from haloforge.store.run import stored_identity
 from haloforge.store.storage import local_path
 from haloforge.tasks.asking import DEFAULT_LANGUAGE as DEFAULT_LANGUAGE
@@ -271,4 +271,4 @@ def prompts_digest(problems: Iterable[Problem]) -> str:
     """
     without = {"reference", "num_public_tests"}
     portable = map(by_digest, problems)
-    return digest(*(p.model_dump_json(exclude=without, exclude_defaults=True) for p in portable))
+    return digest_of(p.model_dump_json(exclude=without, exclude_defaults=True) for p in portable)

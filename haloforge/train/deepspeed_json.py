@@ -97,6 +97,22 @@ def adamw_options(own: Mapping[str, Any]) -> dict[str, Any]:
     return {name: given[name] for name in _ADAMW if name in given}
 
 
+def check_adamw(path: str, given: Mapping[str, Any]) -> None:
+    """Raises InputError if the JSON at `path` and the settings `given` disagree about AdamW's betas
+    or epsilon. These are not copied into the settings, as stored runs' identities lack them."""
+    options = adamw_options(read_deepspeed(path))
+    betas = options.get("betas", [None, None])
+    if not isinstance(betas, list) or len(betas) != 2:
+        raise InputError(f"{path}: 'optimizer.params.betas' is {betas!r}: expected two numbers")
+    values = {"adam_beta1": betas[0], "adam_beta2": betas[1], "adam_epsilon": options.get("eps")}
+    for name, value in values.items():
+        if value is not None and name in given and _differ(given[name], value):
+            raise InputError(
+                f"{path} and the settings differ: optimizer.params has {value}, but train.{name} "
+                f"is {given[name]}; set one alone"
+            )
+
+
 def _without_auto(section: dict[str, Any]) -> dict[str, Any]:
     """`auto` leaves a value to whoever reads the JSON."""
     return {key: value for key, value in section.items() if value != AUTO}

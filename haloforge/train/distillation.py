@@ -5,12 +5,9 @@ from typing import Any
 
 import torch
 from peft import PeftModel
-from torch.utils.checkpoint import checkpoint
 from transformers import AutoModelForCausalLM
 
 from haloforge.train.settings import TrainSettings
-
-_CHUNK_LOGITS = 2**25  # in fp32 at a time, which takes some hundred MB with the gradients
 
 
 def load_teacher(
@@ -30,11 +27,5 @@ def reverse_kl(student: torch.Tensor, teacher: torch.Tensor, temperature: float)
     Models of one family pad their vocabulary to different sizes, so only the common part counts.
     """
     size = min(student.shape[-1], teacher.shape[-1])
-
-    def of_chunk(own: torch.Tensor, other: torch.Tensor) -> torch.Tensor:
-        s, t = ((each[:, :size].float() / temperature).log_softmax(-1) for each in (own, other))
-        return (s.exp() * (s - t)).sum(-1)
-
-    rows = max(1, _CHUNK_LOGITS // size)
-    chunks = zip(student.split(rows), teacher.split(rows), strict=True)
-    return torch.cat([checkpoint(of_chunk, *chunk, use_reentrant=False) for chunk in chunks])
+    s, t = ((each[:, :size].float() / temperature).log_softmax(-1) for each in (student, teacher))
+    return (s.exp() * (s - t)).sum(-1)

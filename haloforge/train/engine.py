@@ -13,7 +13,7 @@ from haloforge.train.deepspeed_config import deepspeed_config
 from haloforge.train.deepspeed_json import adamw_options
 from haloforge.train.model import load_fp32_weights, load_policy, stored_in_fp32
 from haloforge.train.quick_deepspeed import deepspeed
-from haloforge.train.settings import TrainSettings
+from haloforge.train.settings import ADAM_EPSILON, TrainSettings
 from haloforge.train.state import read_weights, write_weights
 
 SHARD = "1GB"  # the largest file of a model: each goes through Ray's object store
@@ -46,12 +46,20 @@ def start_engine(
     sharding = HfDeepSpeedConfig(config) if settings.zero_stage == 3 else None
     model = load_policy(base_path, adapter_path, settings)
     del sharding  # transformers watches it through a weak reference while loading
+    if settings.zero_stage == 3:
+        # The parts of an adapted output layer run once for each chunk, but are gathered only once.
+        deepspeed.utils.set_z3_leaf_module(model.get_output_embeddings(), True)
     trainable = {name: each for name, each in model.named_parameters() if each.requires_grad}
     if continues_adapter:
         for name, weight in trainable.items():
             masters[name], weight.data = weight.data, weight.data.bfloat16()
     # The loop sets the learning rate at each step.
-    options = {"weight_decay": settings.weight_decay, **adamw_options(own_config)}
+    options = {
+        "weight_decay": settings.weight_decay,
+        "betas": (settings.adam_beta1, settings.adam_beta2),
+        "eps": settings.adam_epsilon or ADAM_EPSILON,
+        **adamw_options(own_config),
+    }
     optimizer = torch.optim.AdamW(trainable.values(), lr=0.0, fused=True, **options)
     engine, *_ = deepspeed.initialize(model=model, optimizer=optimizer, config=config)
     if settings.zero_stage == 0:

@@ -4,10 +4,8 @@ import os
 import resource
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
 from dataclasses import asdict, dataclass, replace
 from datetime import timedelta
-from math import isfinite
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
@@ -18,7 +16,7 @@ import ray.train
 import torch
 import torch.distributed
 
-from haloforge.errors import HaloforgeError, InfraError, InputError, TrainerMemoryError
+from haloforge.errors import HaloforgeError, InfraError
 from haloforge.model.accelerator import choose_accelerator
 from haloforge.model.places import Places
 from haloforge.model.policy import Policy
@@ -26,6 +24,8 @@ from haloforge.ray_internals import node
 from haloforge.store.layout import PROBE
 from haloforge.train.checkpoint import Checkpoint, Checkpoints, Position
 from haloforge.train.examples import Examples
+from haloforge.train.failures import check_finite
+from haloforge.train.failures import out_of_memory_named as out_of_memory_named
 from haloforge.train.loss import (
     NEARLY_EQUAL,
     Drawn,
@@ -45,7 +45,7 @@ from haloforge.train.resident import Resident
 from haloforge.train.settings import TrainSettings
 
 PATIENCE_S = 4 * 3600
-"""How long workers wait for each other: the first may write or read a checkpoint of 100 GB."""
+"""How long workers on CPUs wait for each other, since a single step may take hours there."""
 _READ_ROWS = 64  # packed together on each worker in a pass without gradients
 _COMPARED_ROWS = 16  # of each worker, to hold engines and trainer against each other
 # Steps between two measurements of the probe's rounding errors. They change slowly, and measuring
@@ -101,7 +101,8 @@ def train_worker(config: dict[str, Any]) -> None:
     _output_to_log_file(rank)
     choose_accelerator()
     # For the groups that DeepSpeed makes: NCCL would end them after ten minutes.
-    torch.distributed.distributed_c10d.default_pg_nccl_timeout = timedelta(seconds=PATIENCE_S)
+    timeout = timedelta(seconds=config.get("timeout_s", PATIENCE_S))
+    torch.distributed.distributed_c10d.default_pg_nccl_timeout = timeout
     for job in [config["job"]] if "job" in config else _jobs(progress):
         torch.set_num_threads(job.threads)
         try:
@@ -142,6 +143,8 @@ class _Worker:
             job.base_path, job.adapter_path, job.objective.teacher
         )
         self._resident.wake()
+        if resident is not None and job.moments is None:
+            resident.reset_optimizer()
         if known := self._resident.probe:
             self._probe_at_start = known.trained
         else:
@@ -240,11 +243,11 @@ class _Worker:
         if isinstance(self._reference, OnPolicy):
             ratio = self._reference.compare()  # before the weights change, as it may raise
             self._ratio = self._ratio if self._job.sampler else ratio
-        _check_finite("loss", loss, step, rate)
+        check_finite("loss", loss, step, rate)
         for group in engine.optimizer.param_groups:
             group["lr"] = rate
         norm = optimizer_step(engine)
-        _check_finite("gradient", norm, step, rate)
+        check_finite("gradient", norm, step, rate)
         seconds = time.perf_counter() - began
         return StepMetrics(
             step=step + 1,
@@ -393,35 +396,10 @@ class _Worker:
         return [float(value) for value in total]
 
 
-def _check_finite(what: str, value: float, step: int, rate: float) -> None:
-    if not isfinite(value):
-        raise InputError(
-            f"step {step + 1}: the {what} is {value}; lower train.learning_rate "
-            f"(it was {rate:.3g} at this step)"
-        )
-
-
 def _memory_mb() -> float:
     if torch.cuda.is_available():
         return torch.cuda.max_memory_allocated() / 2**20
     return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 2**10  # in KiB on Linux
-
-
-@contextmanager
-def out_of_memory_named(settings: TrainSettings) -> Iterator[None]:
-    """Turn torch's out-of-memory errors into a ResourceError that names what to lower."""
-    try:
-        yield
-    except RuntimeError as error:
-        # The CPU's allocator raises a plain RuntimeError.
-        if not isinstance(error, torch.OutOfMemoryError) and "allocate memory" not in str(error):
-            raise
-        again = "" if settings.gradient_checkpointing else ", or set train.gradient_checkpointing"
-        raise TrainerMemoryError(
-            "training ran out of memory: lower train.micro_batch_size "
-            f"(now {settings.micro_batch_size or 'auto'}) or train.max_length "
-            f"(now {settings.max_length}){again}"
-        ) from error
 
 
 def _output_to_log_file(rank: int) -> None:

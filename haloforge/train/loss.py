@@ -1,8 +1,6 @@
 """Log-probabilities and loss of packed rows, with logits only for the tokens that need them."""
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import contextmanager
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from math import log
 from typing import Any
@@ -10,14 +8,13 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 import torch
-import torch.nn.functional as F  # noqa: N812
 
 from haloforge.errors import InfraError
 from haloforge.model.scoring import score_tokens
-from haloforge.train.distillation import reverse_kl
 from haloforge.train.examples import Examples
 from haloforge.train.objectives import Objective
-from haloforge.train.prefixes import Forest, Tree
+from haloforge.train.output_layer import MicroBatch, logit_transform, score_targets
+from haloforge.train.prefixes import Forest, Indices, Tree
 from haloforge.train.targets import has_experts
 
 IGNORED = -100
@@ -174,7 +171,8 @@ def objective_sum(
     rows = [row for sequence in sequences for row in sequence]
     divergence: torch.Tensor | float = 0.0
     if teacher is not None and rows:
-        p, divergence = _distilled(model, teacher, examples, sequences, objective.temperature)
+        batch = _micro_batch(model, examples, sequences)
+        p, divergence = score_targets(model, batch, objective.temperature, teacher)
     else:
         p = token_logprobs(model, examples, sequences, objective.temperature)
     if not rows:
@@ -208,73 +206,31 @@ def token_logprobs(
     The rows of a `Tree` share their common tokens instead.
     """
     if not sequences:  # ZeRO's collectives need a forward and backward pass of every worker
+        logit_transform(model)  # the others may be measuring it
         idle = torch.zeros((1, 1), dtype=torch.long, device=model.device)
         return model(input_ids=idle).logits.float().flatten()[:0]
-    return _logits(model, examples, sequences).logprobs(temperature)
+    return score_targets(model, _micro_batch(model, examples, sequences), temperature)[0]
 
 
-@dataclass
-class _Logits:
-    """`values`, [M, vocabulary], predict the N `targets`. `rows` has the row of each target if
-    several share one, and is None if M is N."""
-
-    values: torch.Tensor
-    targets: torch.Tensor
-    rows: torch.Tensor | None = None
-
-    def logprobs(self, temperature: float = 1.0) -> torch.Tensor:
-        """Those of the targets, in fp32. It uses up `values`, which take as much memory."""
-        logits = self.values.float()
-        del self.values
-        if temperature != 1:
-            logits = logits / temperature
-        if self.rows is None:
-            return -F.cross_entropy(logits, self.targets, reduction="none")
-        return logits.log_softmax(-1)[self.rows, self.targets]
-
-
-def _distilled(
-    model: Any, teacher: Any, examples: Examples, sequences: list[list[int]], temperature: float
-) -> tuple[torch.Tensor, torch.Tensor]:
-    """The log-probabilities of the trained tokens, and the divergence from `teacher` at each."""
-    with torch.no_grad():
-        taught = _logits(teacher, examples, sequences).values
-    own = _logits(model, examples, sequences)
-    divergence = reverse_kl(own.values, taught, temperature)
-    return own.logprobs(temperature), divergence if own.rows is None else divergence[own.rows]
-
-
-def _logits(model: Any, examples: Examples, sequences: list[list[int]]) -> _Logits:
+def _micro_batch(model: Any, examples: Examples, sequences: list[list[int]]) -> MicroBatch:
     if isinstance(sequences[0], Tree):
         trees = [[examples.row(row) for row in tree] for tree in sequences]
-        return _forest_logits(model, Forest.of(trees))
-    packed = pack(examples, sequences)
-    tokens_BT, positions_BT, targets_BT = (  # noqa: N806
-        torch.from_numpy(array).to(model.device) for array in packed
-    )
-    predicting_BT = targets_BT != IGNORED  # noqa: N806
-    with _head_sees(model, predicting_BT):
-        # With a cache transformers takes the sequence for one row.
-        output = model(input_ids=tokens_BT, position_ids=positions_BT, use_cache=False)
-    return _Logits(output.logits[0], targets_BT[predicting_BT])
+        return _forest_batch(model, Forest.of(trees))
+    tokens, positions, targets = pack(examples, sequences)
+    sources = np.flatnonzero(targets != IGNORED)
+    return MicroBatch(_inputs(model, tokens, positions), sources, targets.flat[sources])
 
 
-def _forest_logits(model: Any, forest: Forest) -> _Logits:
-    """A token that several rows continue gets its logits once."""
-    sources, of_target = np.unique(forest.sources, return_inverse=True)
-    predicting = np.zeros(forest.tokens.shape, np.bool_)
-    predicting.flat[sources] = True
-    tokens, positions, chosen, rows, targets = (
-        torch.from_numpy(array).to(model.device)
-        for array in (forest.tokens, forest.positions, predicting, of_target, forest.targets)
-    )
+def _forest_batch(model: Any, forest: Forest) -> MicroBatch:
     dtype = getattr(model, "module", model).get_input_embeddings().weight.dtype
-    mask = forest.attention_mask(model.device, dtype)
-    with _head_sees(model, chosen):
-        output = model(
-            input_ids=tokens, position_ids=positions, attention_mask=mask, use_cache=False
-        )
-    return _Logits(output.logits[0], targets, rows)
+    inputs = _inputs(model, forest.tokens, forest.positions)
+    inputs["attention_mask"] = forest.attention_mask(model.device, dtype)
+    return MicroBatch(inputs, forest.sources, forest.targets)
+
+
+def _inputs(model: Any, tokens: Indices, positions: Indices) -> dict[str, torch.Tensor]:
+    arrays = {"input_ids": tokens, "position_ids": positions}
+    return {name: torch.from_numpy(array).to(model.device) for name, array in arrays.items()}
 
 
 def pack(examples: Examples, sequences: list[list[int]]) -> tuple[Any, Any, Any]:
@@ -298,19 +254,6 @@ def pack(examples: Examples, sequences: list[list[int]]) -> tuple[Any, Any, Any]
             start = end
         positions[index, start:] = np.arange(shape[1] - start)
     return tokens, positions, targets
-
-
-@contextmanager
-def _head_sees(model: Any, chosen: torch.Tensor) -> Iterator[None]:
-    """In this context the head computes logits, [1, N, vocabulary], only at the N `chosen`
-    positions, [sequences, tokens]. What a model does to its logits after the head still applies."""
-    module = getattr(model, "module", model)  # of a DeepSpeed engine
-    head = module.get_output_embeddings()
-    hook = head.register_forward_pre_hook(lambda _, inputs: (inputs[0][chosen][None],))
-    try:
-        yield
-    finally:
-        hook.remove()
 
 
 @torch.no_grad()
@@ -359,7 +302,7 @@ def trees_are_exact(engine: Any, text: Sequence[int] = ()) -> bool:
             torch.tensor(score_tokens(engine, np.concatenate(parts).tolist())[-size:])
             for parts in ([prompt, second], [prompt, first, second])
         )
-        shared = _forest_logits(engine, Forest.of([tree])).logprobs()[-size:].cpu()
+        shared = score_targets(engine, _forest_batch(engine, Forest.of([tree])))[0][-size:].cpu()
     except torch.OutOfMemoryError:
         raise
     except (RuntimeError, ValueError, TypeError, IndexError, AssertionError):

@@ -12,6 +12,7 @@ from transformers import AutoModelForCausalLM, BitsAndBytesConfig, PretrainedCon
 
 from haloforge.errors import InputError, ResourceError, first_line
 from haloforge.model.architecture import causal_config, config_in, layer_configs
+from haloforge.train.prefixes import attention_window
 from haloforge.train.settings import NEEDS_OF_4BIT, TrainSettings
 from haloforge.train.targets import described, lora_config
 
@@ -86,6 +87,13 @@ class ModelSize(NamedTuple):
     vocabulary: int
     adapted: str = ""
     """What is trained, in words."""
+    query_width: int = 0
+    key_width: int = 0
+    norm_width: int = 0
+    """The values of a token in all query heads, in all key heads, and in all norms of a layer."""
+    soft_cap: bool = False
+    window: int = 2**31
+    """A row with more tokens needs an attention mask even if it is alone."""
 
 
 def model_size(
@@ -108,6 +116,13 @@ def model_size(
         id(part.weight) for part in (base.get_input_embeddings(), base.get_output_embeddings())
     }
     text, layers = config.get_text_config(), layer_configs(config)
+    heads = getattr(layers[0], "num_attention_heads", 1)
+    head_dim = getattr(layers[0], "head_dim", None) or text.hidden_size // heads
+    queries = heads * head_dim
+    keys = (getattr(layers[0], "num_key_value_heads", None) or heads) * head_dim
+    names = [name.rpartition(".")[2] for name, _ in base.get_decoder().named_modules()]
+    of_heads = {"q_norm": queries, "k_norm": keys, "v_norm": keys}
+    norms = sum(of_heads.get(name, text.hidden_size) for name in names if "norm" in name)
     return ModelSize(
         parameters=sum(weight.numel() for weight in weights),
         trained=sum(weight.numel() for weight in weights if weight.requires_grad),
@@ -118,6 +133,11 @@ def model_size(
         or 4 * text.hidden_size,
         vocabulary=text.vocab_size,
         adapted=described(model),
+        query_width=queries,
+        key_width=keys,
+        norm_width=norms // text.num_hidden_layers,
+        soft_cap=bool(getattr(text, "final_logit_softcapping", None)),
+        window=attention_window(config),
     )
 
 

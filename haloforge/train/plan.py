@@ -69,9 +69,10 @@ class StepPlan:
 
         Workers get about equally many tokens. If `packed`, sequences are about as long as the
         longest row, or up to twice that where it means less padding; longer ones cost more
-        attention than they save. Else each row is a sequence. A micro-batch has at most
-        `micro_batch_size` sequences, or as many as fit in `micro_batch_tokens`. Workers may get
-        empty ones, as their collectives must pair up.
+        attention than they save. Else each row is a sequence. Only a single row can make a
+        sequence longer than `micro_batch_tokens`. A micro-batch has at most `micro_batch_size`
+        sequences, or as many as fit in `micro_batch_tokens`. Workers may get empty ones, as their
+        collectives must pair up.
         """
         loads = self._balanced(self.rows(step), num_workers)
         batches = [self._pack(load, settings, packed) for load in loads]
@@ -93,30 +94,38 @@ class StepPlan:
         self, rows: list[int], settings: TrainSettings, packed: bool
     ) -> list[list[list[int]]]:
         """`rows` as micro-batches of sequences, the longest first."""
-        if not rows:
-            return []
-
-        def tokens(sequence: list[int]) -> int:
-            return sum(self.lengths[row] for row in sequence)
-
-        def padded(sequences: list[list[int]]) -> int:
-            return len(sequences) * max(map(tokens, sequences))
-
-        most = tokens(rows) // max(self.lengths[row] for row in rows)
-        apart = max(1, most // (2 * _WAYS_TO_PACK))
-        counts = range(most, most // 2, -apart) if packed else [len(rows)]
-        best = min((self._balanced(rows, count) for count in counts), key=padded)
-        batches: list[list[list[int]]] = []
         most_tokens = settings.micro_batch_tokens or MICRO_BATCH_TOKENS["gpu"]
-        for sequence in sorted(best, key=tokens, reverse=True):
+        alone = [[row] for row in rows if not packed or self.lengths[row] > most_tokens]
+        short = [row for row in rows if packed and self.lengths[row] <= most_tokens]
+        sequences = alone + (self._sequences(short, most_tokens) if short else [])
+        batches: list[list[list[int]]] = []
+        for sequence in sorted(sequences, key=self._tokens, reverse=True):
             limit = settings.micro_batch_size or max(
-                1, most_tokens // tokens(batches[-1][0] if batches else sequence)
+                1, most_tokens // self._tokens(batches[-1][0] if batches else sequence)
             )
             if batches and len(batches[-1]) < limit:
                 batches[-1].append(sequence)
             else:
                 batches.append([sequence])
         return batches
+
+    def _sequences(self, rows: list[int], limit: int) -> list[list[int]]:
+        """`rows` packed into sequences of at most `limit` tokens, with little padding."""
+
+        def width(sequences: list[list[int]]) -> int:
+            return max(map(self._tokens, sequences))
+
+        longest = max(self.lengths[row] for row in rows)
+        limit, count = min(limit, 2 * longest), self._tokens(rows) // longest
+        apart = max(1, count // (2 * _WAYS_TO_PACK))
+        ways = [self._balanced(rows, fewer) for fewer in range(count, count // 2, -apart)]
+        while not (fitting := [way for way in ways if width(way) <= limit]):
+            count = min(count + apart, len(rows))
+            ways = [self._balanced(rows, count)]
+        return min(fitting, key=lambda way: len(way) * width(way))
+
+    def _tokens(self, rows: list[int]) -> int:
+        return sum(self.lengths[row] for row in rows)
 
 
 @dataclass(frozen=True)

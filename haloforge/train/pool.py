@@ -16,12 +16,16 @@ from ray.train import FailureConfig, LoggingConfig, RunConfig, ScalingConfig
 from ray.train.torch import TorchTrainer
 
 from haloforge.errors import HaloforgeError, InfraError, ResourceError, first_line
+from haloforge.model.architecture import causal_config, config_in
 from haloforge.ray_internals import PlacementGroupCleanerCallback
 from haloforge.store.layout import OPTIMIZER
-from haloforge.train.loop import PATIENCE_S, TrainJob, train_worker
+from haloforge.train.controller import NoRestartAfterEnd, run_worker
+from haloforge.train.loop import PATIENCE_S, TrainJob
+from haloforge.train.model import ModelSize, model_size
 from haloforge.train.progress import Event, start_progress
 from haloforge.train.rendezvous import MeetingConfig
 from haloforge.train.settings import TrainSettings
+from haloforge.train.stalls import collective_timeout_s
 
 POLL_S = 0.25
 START_ATTEMPTS = 10  # of one minute each, Ray Train's time-out for the placement of workers
@@ -37,7 +41,8 @@ class TrainerPool:
     optimizer for the next job; if it `rests`, they leave their GPUs to engines meanwhile.
 
     Each job also names its start as files. Workers that have died load those, and so do new
-    workers, which replace these if a job does not start from the result of the last one.
+    workers, which replace these if a job does not start from the result of the last one. A job
+    without `moments` starts with a new optimizer.
     """
 
     def __init__(self, stays: bool = True, rests: bool = False) -> None:
@@ -59,7 +64,6 @@ class TrainerPool:
     def run(self, job: TrainJob, scaling: ScalingConfig, folder: Path, watch: Watcher) -> None:
         """Returns when the files of the finished `job` are in `folder`. Raises as `train` does."""
         start = job.adapter_path or job.base_path, job.moments and job.moments.folder
-        stays = self.stays and job.moments is not None
         try:
             if self._run is not None:
                 # A new run after a death, so that each job has all of `train.max_restarts`.
@@ -67,13 +71,13 @@ class TrainerPool:
                     watch([], 1)
                 if died or self._holds != _state(job, scaling, *start):
                     self.stop()
-            run = self._run = self._run or _Run(scaling, job.settings.max_restarts, folder)
-            run.train(replace(job, rests=stays and self._rests), folder, watch)
+            run = self._run = self._run or _Run(scaling, job, folder)
+            run.train(replace(job, rests=self.stays and self._rests), folder, watch)
             self._holds = _state(job, scaling, folder, folder / OPTIMIZER)
         except BaseException:
             self.stop()
             raise
-        if run.restarts or not stays:
+        if run.restarts or not self.stays:
             self.stop()
 
     def stop(self) -> None:
@@ -92,31 +96,45 @@ def _state(job: TrainJob, scaling: ScalingConfig, weights: Path, moments: Path |
     ]
     base = job.base_path if job.settings.use_lora else None
     settings = job.settings.model_dump(exclude=_READ_AT_EACH_STEP)
-    workers = scaling.num_workers, scaling.resources_per_worker, job.threads
+    workers = scaling.num_workers, scaling.resources_per_worker, scaling.label_selector
     objective = job.objective.has_ratio, job.objective.teacher and job.objective.teacher.digest
-    return files, base, settings, workers, job.deepspeed, job.probe, objective
+    return files, base, settings, workers, job.threads, job.deepspeed, job.probe, objective
+
+
+def _timeout_s(job: TrainJob) -> int:
+    def size(base: Path, adapter: Path | None, settings: TrainSettings) -> ModelSize:
+        return model_size(causal_config(config_in(base), str(base)), adapter, settings)
+
+    teacher, whole = job.objective.teacher, TrainSettings(use_lora=False)
+    return collective_timeout_s(
+        size(job.base_path, job.adapter_path, job.settings),
+        size(teacher.base.path, None, whole).parameters if teacher else 0,
+    )
 
 
 class _Run:
     """A run of Ray Train in a thread: `fit` blocks, and in the main thread it would replace the
     handler of SIGINT for good."""
 
-    def __init__(self, scaling: ScalingConfig, max_restarts: int, folder: Path) -> None:
+    def __init__(self, scaling: ScalingConfig, job: TrainJob, folder: Path) -> None:
         # Preempted workers are restarted like any others that died: no watcher is needed.
         os.environ.setdefault("RAY_TRAIN_ENABLE_PREEMPTION_WATCHER", "0")
         self.restarts = 0
         self._progress = start_progress(folder)
         self._storage = TemporaryDirectory(prefix="haloforge-ray-train-")
         self._errors: list[Exception] = []
+        max_restarts = job.settings.max_restarts
+        timeout_s = _timeout_s(job) if scaling.use_gpu else PATIENCE_S
         trainer = _Trainer(
-            train_worker,
-            train_loop_config={"progress": self._progress},
+            run_worker,
+            train_loop_config={"progress": self._progress, "timeout_s": timeout_s},
             scaling_config=scaling,
             torch_config=MeetingConfig(
-                backend="nccl" if scaling.use_gpu else "gloo", timeout_s=PATIENCE_S
+                backend="nccl" if scaling.use_gpu else "gloo", timeout_s=timeout_s
             ),
             run_config=RunConfig(
                 name="train",
+                callbacks=[NoRestartAfterEnd(self._progress)],
                 storage_path=self._storage.name,
                 failure_config=FailureConfig(
                     max_failures=max_restarts,
@@ -206,8 +224,7 @@ def _unwrapped(error: Exception) -> Exception:
             if isinstance(failure, OutOfMemoryError):
                 return ResourceError(
                     "Ray ended a training worker as its node ran out of memory: lower "
-                    "train.workers, train.micro_batch_size or train.max_length, or set "
-                    "train.zero_stage=3"
+                    "train.workers or train.micro_batch_tokens, or set train.zero_stage=3"
                 )
         rank, failure = failures[0]
         died = isinstance(failure, RayActorError)

@@ -76,11 +76,11 @@ def attention_window(config: Any) -> int:
 
 
 def _limits(config: Any, settings: TrainSettings) -> tuple[int, int]:
-    """The maximum number of tokens in a tree: by memory and the cost of attention, and by the
-    model's attention window, which a tree's mask replaces."""
+    """The usual number of tokens in a tree, by the cost of attention, and the maximum number: by
+    memory, and by the model's attention window, which a tree's mask replaces."""
     usual = MICRO_BATCH_TOKENS["gpu"]
-    window = attention_window(config)
-    return min(settings.micro_batch_tokens or usual, usual, 2 * settings.max_length), window
+    maximum = min(settings.micro_batch_tokens or usual, attention_window(config))
+    return min(usual, 2 * settings.max_length), maximum
 
 
 def as_trees(
@@ -93,11 +93,11 @@ def as_trees(
     rows.sort(key=lambda row: (ids[row].tobytes(), row))
     lengths, shared = examples.length[rows], _shared_lengths([ids[row] for row in rows])
     longest, total = int(lengths.max()), int(lengths.sum() - shared.sum())
-    usual, window = _limits(config, settings)
-    if longest > window or total > _WORTH * lengths.sum():
+    usual, maximum = _limits(config, settings)
+    if longest > maximum or total > _WORTH * lengths.sum():
         return packed
     best, least = packed, _WORTH * _slowest(packed, examples.lengths())
-    largest = min(max(usual, 2 * longest), window, total)
+    largest = min(max(usual, 2 * longest), maximum, total)
     # Smaller trees repeat more prompts, but are divided more evenly among the workers.
     for limit in np.linspace(largest, longest, _SIZES if len(packed) > 1 else 1, endpoint=False):
         spans = _spans(lengths, shared, int(limit))

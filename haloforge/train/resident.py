@@ -74,6 +74,13 @@ class Resident:
         for weight, stored in self._on_host.items():
             weight.data = stored.to(self.engine.device, copy=True)
 
+    def reset_optimizer(self) -> None:
+        """Gives AdamW the state of a new optimizer: no moments and no steps."""
+        optimizer = getattr(self.engine.optimizer, "optimizer", self.engine.optimizer)
+        for state in optimizer.state.values():
+            for tensor in state.values():
+                tensor.zero_()
+
     def destroy(self) -> None:
         self.engine.destroy()
         # DeepSpeed keeps ZeRO 3's modules in global places: free what they hold.

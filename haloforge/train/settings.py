@@ -7,9 +7,13 @@ from pydantic import Field, model_validator
 from haloforge.errors import InputError
 from haloforge.model.precision import cpu_has_bf16
 from haloforge.schema import Section
-from haloforge.train.deepspeed_json import settings_from
+from haloforge.train.deepspeed_json import check_adamw, settings_from
 
 MICRO_BATCH_TOKENS = {"gpu": 4096, "cpu": 1024}
+ADAM_EPSILON = 1e-8
+POLICY_GRADIENT_EPSILON = 1e-15
+"""Policy gradients are averaged over millions of tokens and mostly cancel. Those of LoRA's A are
+then near 1e-9, and the usual epsilon would take away nine tenths of its steps."""
 ROWS_OF_GPU = 8
 """Rows of a step on one GPU from which on more are hardly faster."""
 ENOUGH_STEPS = 200
@@ -60,10 +64,11 @@ class TrainSettings(Section):
     most 8 per GPU as long as the training still has 200 steps."""
     micro_batch_size: int | None = Field(None, ge=1)
     """Number of packed sequences in a micro-batch on each worker. If null, it is as many as fit in
-    `micro_batch_tokens`."""
+    `micro_batch_tokens`. If you set it, `micro_batch_tokens` limits each sequence instead."""
     micro_batch_tokens: int | None = Field(None, ge=1)
-    """Maximum number of tokens in a micro-batch. If null, it is 4,096 to 16,384 on a GPU, depending
-    on its memory, and 1,024 on a CPU, where larger micro-batches are slower."""
+    """Maximum number of tokens in a micro-batch, including padding. A longer example gets a
+    micro-batch of its own. If null, it is 4,096 to 16,384 on a GPU, depending on its memory, and
+    1,024 to 4,096 on a CPU, depending on the longest example."""
     learning_rate: float = Field(2e-4, gt=0, allow_inf_nan=False)
     """Peak learning rate. RAFT uses it only if you set it (see `raft.learning_rate`)."""
     schedule: Literal["cosine", "linear", "constant"] = "cosine"
@@ -118,6 +123,13 @@ class TrainSettings(Section):
     use_lora: bool = True
     """Train a LoRA adapter. If false, all weights of the model are trained."""
     lora: LoraSettings = LoraSettings()
+    adam_beta1: float = Field(0.9, ge=0, lt=1)
+    """Decay rate of AdamW's first moment."""
+    adam_beta2: float = Field(0.999, ge=0, lt=1)
+    """Decay rate of AdamW's second moment."""
+    adam_epsilon: float | None = Field(None, ge=1e-18, allow_inf_nan=False)
+    """AdamW's epsilon. If null, it is 1e-8 for SFT and the `raft` objective, and 1e-15 for the
+    other objectives, whose gradients can be far smaller."""
 
     def of_stage(self, epochs: float | None, learning_rate: float | None) -> "TrainSettings":
         """These settings with a stage's own values where given. Raises InputError where those
@@ -131,9 +143,12 @@ class TrainSettings(Section):
         filled = min(gpus, int(rows * self.epochs) // (ENOUGH_STEPS * ROWS_OF_GPU))
         return self.batch_size or ROWS_OF_GPU * max(1, filled)
 
-    def on(self, gpu: bool) -> "TrainSettings":
-        """These settings with the device's defaults, and in fp32 where the CPU is slow in bf16."""
-        best = MICRO_BATCH_TOKENS["gpu" if gpu else "cpu"]
+    def on(self, gpu: bool, longest: int = 0) -> "TrainSettings":
+        """These settings with the device's defaults, and in fp32 where the CPU is slow in bf16.
+        `longest` is the number of tokens in the longest row."""
+        best = MICRO_BATCH_TOKENS["gpu"]
+        if not gpu:  # small micro-batches are faster, but rows need room to share a long prompt
+            best = min(best, max(MICRO_BATCH_TOKENS["cpu"], 2 * longest))
         dtype = self.dtype if gpu or cpu_has_bf16() else "fp32"
         tokens = self.micro_batch_tokens or best
         again = gpu if self.gradient_checkpointing is None else self.gradient_checkpointing
@@ -144,6 +159,12 @@ class TrainSettings(Section):
     @classmethod
     def _from_deepspeed(cls, given: Any) -> Any:
         if isinstance(given, dict) and given.get("deepspeed"):
+            changed = {
+                name: given[name]
+                for name, field in cls.model_fields.items()
+                if given.get(name, field.default) != field.default
+            }
+            check_adamw(given["deepspeed"], changed)
             return settings_from(given["deepspeed"], given)
         return given
 

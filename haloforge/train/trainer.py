@@ -37,7 +37,7 @@ from haloforge.train.pool import TrainerPool, Watcher
 from haloforge.train.probe import probe_tokens
 from haloforge.train.progress import Event
 from haloforge.train.record import Record
-from haloforge.train.settings import NOT_LEARNED, TrainSettings
+from haloforge.train.settings import NOT_LEARNED, POLICY_GRADIENT_EPSILON, TrainSettings
 
 RUN_ID = "run.id"  # in the folder of a training that has begun
 
@@ -89,6 +89,8 @@ def train(
     template: str | None = None,
     moments: Moments | None = None,
     pool: TrainerPool | None = None,
+    nodes: Sequence[str] = (),
+    on_wait: Callable[[], None] | None = None,
 ) -> TrainResult:
     """Train on `rows`; writes an adapter, or without `settings.use_lora` the model, atomically to
     `output / "trained"`.
@@ -105,11 +107,12 @@ def train(
 
     Ray is initialised; `places` maps the paths of models to those on other nodes. Each
     worker reserves `cpus_per_worker`, `gpus_per_worker` where there are GPUs, and the custom
-    resources `steering`. `settings.workers` None is one worker per GPU, or one on CPU.
+    resources `steering`. `settings.workers` None is one worker per GPU, or one on CPU. `nodes` has
+    the id of each worker's node, unless Ray may choose.
 
     Called again after any kind of stop, it resumes from the last checkpoint, with any number of
     workers. `on_step` runs in this thread for each step, also those before the checkpoint,
-    `on_restart` when dead workers are restarted.
+    `on_restart` when dead workers are restarted, and `on_wait` a few times a second.
 
     Each worker reads the rows that its seeded plan lists: Ray Train's own sharding drops
     remainders, cannot start within an epoch, and ties the global batch to the number of workers.
@@ -126,8 +129,8 @@ def train(
     held_out = encode_rows(validation, *shape, "validate", **how)[0] if validation else None
     plan = plan_steps(examples.lengths(), settings, examples.batch)
     warmup_steps(plan.num_steps, settings)  # raises before workers start
-    scaling = _scaling(settings, cpus_per_worker, gpus_per_worker, steering)
-    settings = settings.on(gpu=scaling.use_gpu)
+    scaling = _scaling(settings, cpus_per_worker, gpus_per_worker, steering, nodes)
+    settings = settings.on(gpu=scaling.use_gpu, longest=int(examples.length.max()))
     own_config = read_deepspeed(settings.deepspeed) if settings.deepspeed else {}
     run = _run_digest(
         output,
@@ -139,6 +142,8 @@ def train(
         adamw_options(own_config),
         *([moments.steps] if moments else []),
     )
+    if settings.adam_epsilon is None and objective.has_ratio:
+        settings = settings.model_copy(update={"adam_epsilon": POLICY_GRADIENT_EPSILON})
     place = settings.checkpoints or checkpoints_of(output) or str(output / "checkpoints")
     if "://" not in place:
         place = str(Path(place).expanduser().resolve())
@@ -169,7 +174,7 @@ def train(
     )
     try:
         with closing(MetricsLog(output)) as log:
-            watch = _logged(log, attempts, on_step, on_restart)
+            watch = _logged(log, attempts, on_step, on_restart, on_wait)
             (pool or TrainerPool(stays=False)).run(job, scaling, partial.resolve(), watch)
         _finish(partial, base_path, final, template)
     finally:
@@ -211,6 +216,7 @@ def _scaling(
     cpus_per_worker: float,
     gpus_per_worker: float,
     steering: Mapping[str, float] | None = None,
+    nodes: Sequence[str] = (),
 ) -> ScalingConfig:
     """Workers and their resources. Raises ResourceError where the cluster has too few."""
     cluster = ray.cluster_resources()
@@ -230,7 +236,10 @@ def _scaling(
     gpus = {"GPU": gpus_per_worker} if num_gpus else {}
     resources = {"CPU": cpus_per_worker, **gpus, **(steering or {})}
     return ScalingConfig(
-        num_workers=num_workers, use_gpu=bool(gpus), resources_per_worker=resources
+        num_workers=num_workers,
+        use_gpu=bool(gpus),
+        resources_per_worker=resources,
+        label_selector=[{"ray.io/node-id": node} for node in nodes[:num_workers]] or None,
     )
 
 
@@ -239,6 +248,7 @@ def _logged(
     attempts: Attempts,
     on_step: Callable[[StepMetrics], None] | None,
     on_restart: Callable[[], None] | None,
+    on_wait: Callable[[], None] | None = None,
 ) -> Watcher:
     """A watcher that logs the steps, and counts the restarts and the time."""
     reported = 0
@@ -259,6 +269,8 @@ def _logged(
                 if on_step is not None:
                     on_step(metrics)
         attempts.go_on()
+        if on_wait is not None:
+            on_wait()
 
     return watch
 

@@ -1,7 +1,7 @@
 # A 7B model on one 80 GB GPU, on which the engine and the trainer take turns.
 # Not tested on GPUs. `halo-forge plan --config FILE` estimates what it needs.
 # Replace the bundled starter problems below with your own.
-# Needs an NVIDIA driver 580 or newer, 50 GB of memory and 17 GB of disk per node.
+# Needs an NVIDIA driver 580 or newer, 64 GB of memory and 17 GB of disk per node.
 # A cycle on H100s: 12 min plus trainer startup (computed, not measured).
 model: Qwen/Qwen2.5-Coder-7B-Instruct
 language: cpp

@@ -17,7 +17,6 @@ import time
 from contextlib import contextmanager
 from dataclasses import asdict
 from pathlib import Path
-from types import SimpleNamespace
 
 import ray
 
@@ -31,6 +30,7 @@ from haloforge.rollout.settings import Sampling
 from haloforge.runtime import sampling
 from haloforge.schema import Problem
 from tests.perf.simulation import ReplayEngine, delay_verdicts
+from tests.support.fakes.session import FakeSession
 from tests.support.fakes.sleeping_engine import pool_of
 
 ROUNDS = 4
@@ -55,13 +55,11 @@ def cycle(pool, settings, samples, run):
     problems = [Problem(problem_id=f"p{n}", prompt="?", language="cpp") for n in range(_PROBLEMS)]
     report = Report()
     observer = Observer(settings.observe, report)
-    session = SimpleNamespace(
+    session = FakeSession(
         settings=settings,
         fleet=Fleet(1, 1, 0.1),
-        placement=SimpleNamespace(gpus_per_engine=0.0),
         report=report,
         observer=observer,
-        verifier_pool=None,
         engines=lambda _: pool,
     )
     observer.enter(run, "raft", settings.model_dump(mode="json"))

@@ -49,7 +49,6 @@ import ray
 import ray.data
 
 from haloforge.config import load_settings
-from haloforge.console.progress import Report
 from haloforge.groups import judged_group, samples_of
 from haloforge.placement import Fleet
 from haloforge.plan.fit import plan
@@ -60,6 +59,7 @@ from haloforge.rollout.settings import Sampling
 from haloforge.runtime import coordinators, judging, sampling
 from haloforge.schema import SAMPLE_SCHEMA, VERDICT_SCHEMA, Problem, digest
 from haloforge.store.shards import read_judged
+from tests.support.fakes.session import FakeSession
 from tests.support.fakes.sleeping_engine import SleepingEngine
 from tests.support.isolation import isolated
 
@@ -171,7 +171,6 @@ def simulate(
     of selection, and the driver's memory in MiB, at its most while samples flow and before. Of the
     answers under way each engine writes `running` at once."""
     from tests.support.fakes.sleeping_engine import pool_of
-    from tests.support.observing import unobserved
 
     settings = load_settings(None, {"raft.keep_top_percent": 0.5})
     coordinators.ENGINES = engines // parts
@@ -184,13 +183,9 @@ def simulate(
     actors = [engine.remote(**told) for _ in range(engines)]
     pool = pool_of(actors, max(1, int(slots / engines / 1.5)))
     problems = [Problem(problem_id=f"p{n}", prompt="?", language="cpp") for n in range(_PROBLEMS)]
-    session = SimpleNamespace(
+    session = FakeSession(
         settings=settings,
         fleet=Fleet(parts, parts, 0.1),
-        placement=SimpleNamespace(gpus_per_engine=0.0),
-        report=Report(),
-        observer=unobserved(),
-        verifier_pool=None,
         engines=lambda _: pool,
     )
     patched = sampling
@@ -236,7 +231,6 @@ def committing(samples=40 * 4096, tokens=_ANSWER_TOKENS):
     """The driver's seconds of CPU for 1,000 samples with their tokens, as coordinators hand them
     on: counted, reported and committed. Receiving them is no part of it."""
     from tests.support.fakes.sleeping_engine import pool_of
-    from tests.support.observing import unobserved
 
     rows = list(itertools.islice(itertools.cycle(pq.read_table(RECORDED).to_pylist()), 4096))
     drawn = {"token_ids": [17_000] * tokens, "logprobs": [-0.25] * tokens, "num_tokens": tokens}
@@ -268,13 +262,9 @@ def committing(samples=40 * 4096, tokens=_ANSWER_TOKENS):
     sampling._prompts = lambda *_: [Prompt([1])] * len(problems)
     sampling.Pass.judged = judged
     sampling._EngineWatch.check = lambda watch: None
-    session = SimpleNamespace(
+    session = FakeSession(
         settings=load_settings(None, {}),
         fleet=Fleet(1, 1, 0.1),
-        placement=SimpleNamespace(gpus_per_engine=0.0),
-        report=Report(),
-        observer=unobserved(),
-        verifier_pool=None,
         engines=lambda _: pool_of([None]),
     )
     shape = Sampling(temperature=0.7, top_p=1.0, max_tokens=tokens, stop_at_fence=True)

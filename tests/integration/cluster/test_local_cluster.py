@@ -74,6 +74,17 @@ def submit(cluster, folder, *arguments, **variables):
     return done
 
 
+def test_the_dashboard_is_started_without_its_requests_to_cloud_metadata(cluster, tmp_path):
+    lines = (process.cmdline() for process in cluster.processes())
+    [dashboard] = [words for words in lines if any(w.endswith("/dashboard.py") for w in words)]
+    (program := tmp_path / "program.py").write_text(
+        "from ray._common.usage import usage_lib\n"
+        "print(usage_lib.get_cloud_from_metadata_requests.__code__.co_filename)\n"
+    )
+    printed = subprocess.check_output([*dashboard[:2], program], text=True)
+    assert printed.strip().endswith("cluster/ray_start.py")
+
+
 def test_a_job_s_driver_and_its_tasks_have_their_nodes(cluster, tmp_path):
     (tmp_path / "job.py").write_text(JOB)
     words = [RAY, "job", "submit", "--", "python", str(tmp_path / "job.py")]

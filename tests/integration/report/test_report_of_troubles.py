@@ -4,7 +4,6 @@ import html
 import json
 from collections import Counter
 from dataclasses import asdict
-from types import SimpleNamespace
 
 import pytest
 import ray
@@ -23,6 +22,7 @@ from haloforge.tasks.chat import CHATML_TEMPLATE
 from haloforge.train.metrics import StepMetrics
 from tests.support.builders.tiny import make_tiny_model
 from tests.support.builders.troubled import TroubledEngine
+from tests.support.fakes.session import FakeSession
 from tests.support.fakes.sleeping_engine import pool_of
 from tests.support.paths import ROOT
 from tests.support.runs import jsonl
@@ -88,13 +88,11 @@ def run(tmp_path_factory):
     observer = Observer(settings.observe, report)
     from transformers import AutoTokenizer
 
-    session = SimpleNamespace(
+    session = FakeSession(
         settings=settings,
         report=report,
         observer=observer,
         fleet=Fleet(1, 2, 0.5),
-        verifier_pool=None,
-        trainer_pool=None,
         first_token_at=lambda policy: None,
         check_memory=lambda policy, *parts: None,
         tokenizer=lambda base: AutoTokenizer.from_pretrained(base.path),

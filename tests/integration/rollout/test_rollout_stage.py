@@ -14,7 +14,6 @@ from ray.data import DataContext
 from ray.exceptions import WorkerCrashedError
 
 from haloforge.config import load_settings
-from haloforge.console.progress import Report
 from haloforge.errors import InfraError
 from haloforge.groups import samples_in, samples_of
 from haloforge.placement import Fleet
@@ -24,6 +23,7 @@ from haloforge.rollout.stage import Dispatch, Requests, rollout_stage
 from haloforge.runtime.sampling import sample_and_judge
 from haloforge.schema import Problem, sample_id
 from haloforge.store.shards import read_judged
+from tests.support.fakes.session import FakeSession
 from tests.support.fakes.sleeping_engine import (
     DEADLY,
     HELD_BACK,
@@ -33,7 +33,6 @@ from tests.support.fakes.sleeping_engine import (
     pool_of,
 )
 from tests.support.fleets import SCRIPTED
-from tests.support.observing import unobserved
 from tests.support.processes import family, living
 from tests.support.stored_run import elsewhere
 
@@ -210,12 +209,9 @@ def test_every_sample_is_judged_or_given_up_and_those_again_the_next_time(
     monkeypatch.setattr("haloforge.runtime.judging.PASS_ROWS", 8)  # two passes
     monkeypatch.setattr("haloforge.rollout.stage._PASS", 0)
     fencing = ray.remote(FencingEngine).options(num_cpus=0, max_concurrency=100).remote()
-    session = SimpleNamespace(
+    session = FakeSession(
         settings=settings,
         fleet=Fleet(1, 2, 0.5),
-        report=Report(),
-        observer=unobserved(),
-        verifier_pool=None,
         engines=lambda _: pool_of([fencing]),
     )
     policy = SimpleNamespace(probe=None)

@@ -8,7 +8,6 @@ import pytest
 import ray
 
 from haloforge.config import load_settings
-from haloforge.console.progress import Report
 from haloforge.errors import InfraError
 from haloforge.groups import rows_in
 from haloforge.placement import Fleet
@@ -17,6 +16,7 @@ from haloforge.rollout.settings import Sampling
 from haloforge.runtime import coordinators, sampling
 from haloforge.schema import Problem
 from haloforge.store.shards import read_judged
+from tests.support.fakes.session import FakeSession
 from tests.support.fakes.sleeping_engine import FencingEngine, pool_of
 from tests.support.observing import unobserved
 from tests.support.processes import family
@@ -57,13 +57,10 @@ def test_one_is_lost_and_no_sample_is(tmp_path, monkeypatch):
             found[0].kill()
 
     observer.judged = judged
-    session = SimpleNamespace(
+    session = FakeSession(
         settings=load_settings(None, flags),
         fleet=Fleet(2, 2, 0.5),
-        placement=SimpleNamespace(gpus_per_engine=0.0),
-        report=Report(),
         observer=observer,
-        verifier_pool=None,
         engines=lambda _: pool,
     )
     try:

@@ -184,7 +184,7 @@ def test_memory_that_cannot_be_had_names_the_settings():
     from haloforge.train.loop import out_of_memory_named
     from haloforge.train.settings import TrainSettings
 
-    complaint = r"train\.micro_batch_size \(now auto\) or train\.max_length \(now 99\)"
+    complaint = r"train\.micro_batch_tokens=49; .* --fresh and a lower train\.max_length \(now 99\)"
     with (
         pytest.raises(ResourceError, match=complaint),
         out_of_memory_named(TrainSettings(max_length=99)),

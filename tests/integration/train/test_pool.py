@@ -73,3 +73,18 @@ def test_a_job_from_another_start_does_not_continue_from_memory(tiny_model, tmp_
         for name in ("first", "again")
     )
     assert_same(weights(again.path), weights(first.path), 1e-9)
+
+
+def test_without_moments_the_same_workers_have_a_new_optimizer(tiny_model, tmp_path):
+    """With ZeRO 3; `test_devices.py` has the other stages."""
+    rows, given, seen = [*group(0), *group(1)], how(dtype="fp32", zero_stage=3), []
+    pool, adapter = TrainerPool(), None
+    try:
+        for name in ("first", "kept"):
+            adapter = train(rows, tiny_model, adapter, tmp_path / name, *given, pool=pool).path
+            seen.append(workers())
+    finally:
+        pool.stop()
+    restarted = train(rows, tiny_model, tmp_path / "first/trained", tmp_path / "restarted", *given)
+    assert seen[0] & seen[1]
+    assert_same(weights(adapter), weights(restarted.path), 1e-4 * RATE)

@@ -194,7 +194,7 @@ def test_loss_that_is_not_finite_names_step_and_setting(tiny_model, tmp_path):
     settings = AGREEMENT.model_copy(
         update={"learning_rate": 1e30, "warmup_ratio": 0.0, "lora": LoraSettings()}
     )
-    complaint = r"^step \d: the (loss|gradient) is (nan|inf); lower train\.learning_rate .*e\+"
+    complaint = r"^step \d: the (loss|gradient) is (nan|inf) at a learning rate of .*e\+.*--fresh"
     with pytest.raises(InputError, match=complaint):
         run(tiny_model, tmp_path, settings, 1)
     assert not (tmp_path / "trained").exists()

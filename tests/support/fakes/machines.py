@@ -55,7 +55,7 @@ def told(cluster, settings, training):
         scaling = _scaling(training, plan.cpus_per_trainer, plan.gpus_per_trainer)
         arguments = engine_arguments(spec, on_cpu=not cluster.gpus)
     return {
-        "placement": asdict(plan),
+        "placement": {name: value for name, value in asdict(plan).items() if "nodes" not in name},
         "vllm": arguments,
         "engine_actor": actor_options(0, settings, plan),
         "trainers": {

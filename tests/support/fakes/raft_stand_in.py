@@ -12,11 +12,9 @@ import pytest
 
 from haloforge.benchmark.results import RESULTS
 from haloforge.config import load_settings
-from haloforge.console.progress import Report
 from haloforge.errors import InfraError
 from haloforge.model.adapter import AdapterInfo, finish_training
 from haloforge.model.policy import resolve_policy
-from haloforge.placement import Cluster, place
 from haloforge.raft import cycle as loop
 from haloforge.raft import held_out, rollouts
 from haloforge.raft.held_out import HeldOut
@@ -26,7 +24,7 @@ from haloforge.store.run import write_atomic
 from haloforge.store.shards import committed_keys
 from tests.support.builders.raft_runs import Row, problem, write_cycle
 from tests.support.builders.results import passing
-from tests.support.observing import unobserved
+from tests.support.fakes.session import FakeSession
 
 PROBLEMS = ("p0", "p1")
 SAMPLES = 4  # of each, every other of which passes
@@ -77,19 +75,10 @@ class Run:
         """Runs it, or goes on with it, to its end."""
         flags = {"prompts": str(self._problems), "samples_per_prompt": SAMPLES, **raft}
         flags |= {"keep_top_percent": 1.0}
-        session = SimpleNamespace(
-            report=Report(),
-            observer=unobserved(),
-            first_token_at=lambda policy: None,
-            check_memory=lambda policy, *parts: None,
-            tokenizer=lambda base: None,
-            placement=place(Cluster(2, 0, 2)),
-            trainer_pool=None,
-            verifier_pool=None,
-        )
-        session.settings = load_settings(
-            None, {f"raft.{key}": flags[key] for key in flags}, assignments
-        )
+        if flags.get("eval_prompts"):  # their lengths are checked, although the scores are given
+            flags["eval_prompts"] = str(self._problems)
+        named = {f"raft.{key}": flags[key] for key in flags}
+        session = FakeSession(load_settings(None, named, assignments))
         with session.report.open():
             return loop.raft(session, self.start, self.output)
 
@@ -208,5 +197,7 @@ def watched(run, results, monkeypatch, **raft):
 
     monkeypatch.setattr(held_out, "benchmark", benchmark)
     flags = {"raft.eval_prompts": "x.jsonl"} | {f"raft.{name}": each for name, each in raft.items()}
-    session = SimpleNamespace(settings=load_settings(None, flags), report=Report())
+    session = FakeSession(
+        settings=load_settings(None, flags),
+    )
     return HeldOut(session, run), folders

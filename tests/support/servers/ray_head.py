@@ -10,8 +10,10 @@ from typing import NamedTuple
 
 import psutil
 
+from tests.support.paths import ROOT
 from tests.support.processes import family, free_port, wait_until
 
+RAY_START = str(ROOT / "cluster" / "ray_start.py")
 TOKEN = "plugh-plugh-plugh-plugh-plugh-plugh"
 
 
@@ -33,7 +35,7 @@ def ray_head(*options, **variables):
         client |= {"RAY_AUTH_MODE": "token", "RAY_AUTH_TOKEN": TOKEN, **variables}
         client["PATH"] = f"{Path(sys.executable).parent}:{client['PATH']}"
         dashboard = free_port()
-        words = [sys.executable, "-m", "ray.scripts.scripts", "start", "--head", "--block"]
+        words = [sys.executable, RAY_START, "start", "--head", "--block"]
         words += ["--num-cpus=1", "--num-gpus=0", f"--port={free_port()}", f"--temp-dir={made}/ray"]
         words += [f"--dashboard-port={dashboard}", f"--ray-client-server-port={free_port()}"]
         words += ["--dashboard-host=127.0.0.1", f"--object-store-memory={128 * 2**20}"]

@@ -8,25 +8,15 @@ import pytest
 
 from haloforge.benchmark.measure import _title
 from haloforge.config import load_settings
-from haloforge.console.progress import Report
 from haloforge.errors import InputError
 from haloforge.model.bases import Base
 from haloforge.model.policy import Policy
 from haloforge.raft.cycle import _Run
 from haloforge.tasks.problems import choose_problems, read_ids
 from tests.support.builders.results import passing
-from tests.support.observing import unobserved
+from tests.support.fakes.session import FakeSession
 
 POLICY = Policy("toy", Base("toy", "toy", Path("toy"), "base"), None, "digest")
-
-
-class Session:
-    """What RAFT needs of a session before it samples."""
-
-    def __init__(self, settings):
-        self.settings = settings
-        self.report = Report()
-        self.observer = unobserved()
 
 
 def settings(folder, **flags):
@@ -88,12 +78,12 @@ def test_a_wrong_file_is_refused(tmp_path):
 
 def test_the_number_is_printed_and_kept(tmp_path, capsys):
     (tmp_path / "ids.txt").write_text("p1\np4\n")
-    session = Session(settings(tmp_path, **{"raft.exclude": str(tmp_path / "ids.txt")}))
+    session = FakeSession(settings(tmp_path, **{"raft.exclude": str(tmp_path / "ids.txt")}))
     run = _Run.open(session, POLICY, tmp_path / "run", fresh=False)
     assert len(run.problems) == 4
     assert json.loads((tmp_path / "run" / "run.json").read_text())["excluded"] == 2
     assert "raft: 2 problems left out" in " ".join(capsys.readouterr().err.split())
-    session = Session(settings(tmp_path))
+    session = FakeSession(settings(tmp_path))
     with pytest.raises(InputError, match="excluded: was 2, is now not set"):
         _Run.open(session, POLICY, tmp_path / "run", fresh=False)
     measured = passing([2], 2)
@@ -107,7 +97,7 @@ def test_problems_that_can_be_cheated_are_warned_of(tmp_path, capsys):
         path = tmp_path / judge / "own.jsonl"
         row = {"problem_id": "p", "prompt": "Write f.", "judge": judge, "language": language}
         path.write_text(json.dumps(row | fields) + "\n")
-        session = Session(load_settings(None, {"raft.prompts": str(path)}))
+        session = FakeSession(load_settings(None, {"raft.prompts": str(path)}))
         _Run.open(session, POLICY, tmp_path / judge / "run", fresh=False)
         return " ".join(capsys.readouterr().err.split())
 

@@ -23,7 +23,7 @@ from haloforge.stages.preflight import check_benchmark
 from haloforge.store.repairs import attempt_folder, write_repairs
 from haloforge.store.shards import ShardWriter
 from tests.support.builders.results import POLICY, judged, passing
-from tests.support.observing import unobserved
+from tests.support.fakes.session import FakeSession
 
 SCHEMA = Path(measure.__file__).with_name("results.schema.json")
 PROBLEM = {"prompt": "?", "language": "cpp", "tests": [{"stdin": "1\n", "stdout": "1\n"}]}
@@ -92,10 +92,9 @@ class Sampling:
         self.policies = []
         self.machine = "first"
         told = SimpleNamespace(say=lambda line: None, result=lambda line: None)
-        session = SimpleNamespace(
+        session = FakeSession(
             settings=settings,
             report=told,
-            observer=unobserved(),
             chats_with=lambda policy: True,
         )
         self.session = cast(Session, session)
@@ -210,7 +209,8 @@ def test_the_command_measures_several_models_and_compares_them(tmp_path, samplin
     def policy(name):
         return Policy(name, POLICY.base, None, name)
 
-    session = SimpleNamespace(**vars(sampling.session), policy=policy)
+    session = sampling.session
+    session.policy = policy
     monkeypatch.setattr("haloforge.runtime.session.Session", lambda _, trains: nullcontext(session))
     names = ("smollm2-135m", "mine/first", "mine/second")
     models = [part for name in names for part in ("--model", name)]

@@ -7,21 +7,19 @@ from typing import Any
 import numpy as np
 import pytest
 
-from haloforge.console.progress import Report
 from haloforge.data.validate import references
 from haloforge.data.validate.references import _fault, _first, _samples, variant_in
 from haloforge.data.validate.report import _where
 from haloforge.data.validate.results import Results
 from haloforge.data.validate.rows import Kind, check_row
 from haloforge.data.validate.stage import FACTS
-from haloforge.placement import Fleet
 from haloforge.runtime import judging
 from haloforge.runtime.judging import ProcessDiedError
 from haloforge.schema import Problem
 from haloforge.tasks.problems import parse_problem
 from haloforge.tasks.showing import asserts_of, names_called
 from haloforge.verify.settings import VerifySettings
-from tests.support.observing import unobserved
+from tests.support.fakes.session import FakeSession
 
 TESTS = [{"stdin": "1", "stdout": "2"}]
 
@@ -142,12 +140,8 @@ def test_what_was_under_way_where_a_process_died_is_judged_again(tmp_path, monke
     monkeypatch.setattr(judging, "judged_rows", judged_rows)
     monkeypatch.setattr("ray.put", lambda value: value)
     settings = SimpleNamespace(verify=VerifySettings())
-    session = SimpleNamespace(
-        verifier_pool=None,
+    session = FakeSession(
         settings=settings,
-        report=Report(),
-        fleet=Fleet(1, 1, 1.0),
-        observer=unobserved(),
     )
     assert references.judge_references(session, [str(path)], found) == 6
     assert passes == [

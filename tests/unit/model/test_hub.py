@@ -12,6 +12,8 @@ from pathlib import Path
 
 import pytest
 
+from haloforge.model.bases import files_digest
+
 REVISION = "0123456789abcdef0123456789abcdef01234567"
 EARLIER = "76543210fedcba9876543210fedcba9876543210"
 RESOLVE = """
@@ -152,3 +154,13 @@ def test_what_is_not_to_be_had_is_a_line_that_says_what_to_do(resolved, name, ki
 def test_an_id_that_the_hub_lacks_is_refused_before_a_run(resolved):
     assert "no such folder, and none on the Hugging Face hub" in resolved["check acme/nothing"]
     assert resolved["check acme/gated"] is resolved["check acme/older"] is None
+
+
+def test_weights_in_the_cache_are_not_read_for_their_digest(tmp_path):
+    plain, snapshot, blobs = (tmp_path / "models--a--b" / name for name in ("x", "y", "blobs"))
+    for folder in (plain, snapshot, blobs):
+        folder.mkdir(parents=True)
+    (plain / "model.safetensors").write_bytes(b"weights")
+    (blob := blobs / hashlib.sha256(b"weights").hexdigest()).write_bytes(b"never read")
+    (snapshot / "model.safetensors").symlink_to(blob)
+    assert files_digest(snapshot) == files_digest(plain)

@@ -95,3 +95,13 @@ def test_a_probe_is_optional_and_no_part_of_the_digest(tmp_path):
     (tmp_path / "probe.json").write_text(probe.model_copy(update={"base": []}).model_dump_json())
     with pytest.raises(InputError, match=r"probe\.json: .*one log-probability for each token"):
         read_probe(tmp_path)
+
+
+def test_an_unmerged_adapter_gets_no_allowance_for_the_size_of_its_update():
+    rng = np.random.default_rng(0)
+    base, _, after, probe = trained(rng, 2, 0.02)
+    probe = probe.model_copy(update={"in_fp32": False})
+    right, older = (base + part * (after - base) + noise(rng, ROUNDING) for part in (1, 0.7))
+    assert probe.check(older, "bfloat16").status == "ok"
+    assert probe.check(older, "bfloat16", merged=False).status == "wrong"
+    assert probe.check(right, "bfloat16", merged=False).status == "ok"

@@ -1,6 +1,7 @@
 """`halo-forge plan`: what it counts, where it puts actors, what it refuses, and what it prints."""
 
 import json
+from types import SimpleNamespace
 
 import pytest
 import yaml
@@ -355,3 +356,28 @@ def test_the_last_line_says_whether_it_fits(memory, code, last):
     done = CliRunner().invoke(plan_command, given)
     assert done.stdout.splitlines()[-1].startswith(last)
     assert done.exit_code == code or "does not fit: an engine takes" in str(done.exception)
+
+
+@pytest.mark.parametrize(
+    ("assignment", "visible", "gpus"),
+    [("seed=0", None, 2), ("seed=0", "1", 1), ("seed=0", "", 0), ("plan.gpus_per_node=0", None, 0)],
+)
+def test_it_uses_the_gpus_of_this_machine(assignment, visible, gpus, monkeypatch):
+    monkeypatch.setattr("haloforge.runtime.memory.gpu_sizes", lambda: [24.0, 24.0])
+    runner = CliRunner(env={"CUDA_VISIBLE_DEVICES": visible})
+    text = runner.invoke(plan_command, ["--set", assignment]).stdout
+    assert (SEVEN in text) == (f"Using this machine's {gpus} GPU" in text) == bool(gpus)
+    assert text.count("GB of 24\n") >= 2 * bool(gpus) and "Placement" in text
+
+
+def test_the_config_of_an_unknown_model_is_fetched(tiny_model, monkeypatch):
+    files = {("some/model", "config.json", "commit of v2"): tiny_model / "config.json"}
+    monkeypatch.setattr(
+        "huggingface_hub.HfApi.model_info",
+        lambda _, name, revision, timeout: SimpleNamespace(sha=f"commit of {revision}"),
+    )
+    monkeypatch.setattr(
+        "huggingface_hub.hf_hub_download", lambda *named, revision: files[*named, revision]
+    )
+    shape = shape_of(settings(model="some/model@v2"))
+    assert (shape.source, shape.size.hidden) == ("the Hugging Face hub", 64)

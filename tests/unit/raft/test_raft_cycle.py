@@ -3,12 +3,10 @@ decide whether it is the same run."""
 
 import json
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 
 from haloforge.config import load_settings
-from haloforge.console.progress import Report
 from haloforge.errors import InputError
 from haloforge.model.bases import Base
 from haloforge.model.policy import Policy
@@ -18,7 +16,7 @@ from haloforge.raft.select import select
 from haloforge.raft.training_set import TrainingSet
 from haloforge.tasks.asking import with_language_told
 from tests.support.builders.raft_runs import Row, problem, write_cycle
-from tests.support.observing import unobserved
+from tests.support.fakes.session import FakeSession
 
 POLICY = Policy("p", Base("p", "p", Path("p"), "p"), None, "p")
 
@@ -40,7 +38,9 @@ def opened(folder, **raft):
     source.write_text("\n".join(rows))
     flags = {f"raft.{name}": value for name, value in raft.items()}
     settings = load_settings(None, {"raft.prompts": str(source), **flags})
-    session = SimpleNamespace(settings=settings, report=Report(), observer=unobserved())
+    session = FakeSession(
+        settings=settings,
+    )
     return _Run.open(session, POLICY, folder / "run", fresh=False)
 
 

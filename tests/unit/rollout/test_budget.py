@@ -10,10 +10,8 @@ from ray.data._internal.output_buffer import BlockOutputBuffer
 
 from haloforge import groups
 from haloforge.config import load_settings
-from haloforge.console.progress import Report
 from haloforge.errors import InputError
 from haloforge.groups import group, judged_group, judged_in, samples_of
-from haloforge.placement import Fleet
 from haloforge.rollout import budget as budgets
 from haloforge.rollout import stage
 from haloforge.rollout.budget import Budget, read_budget
@@ -26,8 +24,8 @@ from haloforge.runtime.sampling import Draw
 from haloforge.schema import SAMPLE_SCHEMA
 from haloforge.store.shards import committed_keys
 from tests.support.builders.raft_runs import Row, problem, stored, tables
+from tests.support.fakes.session import FakeSession
 from tests.support.fakes.sleeping_engine import pool_of
-from tests.support.observing import unobserved
 
 SAMPLING = Sampling(temperature=0.0, top_p=1.0, max_tokens=8, stop_at_fence=False)
 ROW = stored(Row("p", 0, 1.0, tokens=10), 1)
@@ -91,12 +89,8 @@ def sample(tmp_path, monkeypatch):
     monkeypatch.setattr(stage, "HAND_ON_S", 0)
     monkeypatch.setattr(EnginePool, "restarts", lambda pool: 0)
     monkeypatch.setattr(EnginePool, "facts", lambda pool, timeout_s: [])
-    session = SimpleNamespace(
-        verifier_pool=None,
+    session = FakeSession(
         settings=load_settings(None, {}),
-        fleet=Fleet(1, 1, 1.0),
-        report=Report(),
-        observer=unobserved(),
     )
     problems = [problem(name) for name in "abc"]
 

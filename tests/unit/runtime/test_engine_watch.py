@@ -63,7 +63,7 @@ def test_they_are_told_while_samples_come(tmp_path, restarts, monkeypatch, capsy
         restarts.append(2)
     assert engine_restarts(tmp_path) == 2
     said = " ".join(capsys.readouterr().err.split())
-    assert said.count("toy: 1 engines died and were restarted") == 2
+    assert said.count("toy: 1 engines died; their requests were sent again") == 2
 
 
 def test_the_first_token_stays_the_first_where_an_engine_is_restarted(

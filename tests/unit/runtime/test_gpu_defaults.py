@@ -1,7 +1,6 @@
 """What a run chooses on GPUs: its model, its micro-batches and its trainers."""
 
 import json
-from types import SimpleNamespace
 
 import pytest
 
@@ -13,7 +12,7 @@ from haloforge.placement import Cluster, place
 from haloforge.plan.fit import plan
 from haloforge.runtime import nodes, update, versions
 from haloforge.runtime.default_model import default_model
-from tests.support.observing import unobserved
+from tests.support.fakes.session import FakeSession
 
 BASE, INSTRUCT = "Qwen/Qwen2.5-Coder-7B", "Qwen/Qwen2.5-Coder-7B-Instruct"
 
@@ -44,8 +43,8 @@ def planned(*assignments):
 @pytest.mark.parametrize(
     ("assignments", "checkpointing", "tokens"),
     [
-        ([], False, 5120),
-        (["plan.gpu_memory_gb=48"], True, 8192),
+        ([], False, 6144),
+        (["plan.gpu_memory_gb=48"], True, 16384),
         (["plan.gpu_memory_gb=24"], True, 4096),
         (["train.gradient_checkpointing=true"], True, 16384),
         (["train.micro_batch_tokens=16384"], True, 16384),
@@ -75,19 +74,14 @@ def test_training_that_runs_out_of_memory_is_tried_again_with_less(
 ):
     tried, settings = [], load_settings()
 
-    def train(rows, base, adapter, work, chosen, *_):
-        used = chosen.on(gpu=True)
+    def train(rows, settings, **_):
+        used = settings.on(gpu=True)
         tried.append((used.gradient_checkpointing, used.micro_batch_tokens))
         raise TrainerMemoryError("training ran out of memory")
 
     monkeypatch.setattr(update, "train", train)
-    session = SimpleNamespace(
+    session = FakeSession(
         settings=settings,
-        report=Report(),
-        observer=unobserved(),
-        ran_out_of_memory=False,
-        trainer_pool=None,
-        told_adapted=False,
         tokenizer=lambda base: base.tokenizer(),
         gpu_memory_gb=lambda: 80,
         rest_engines=lambda: None,

@@ -1,20 +1,16 @@
 """What was lost to a failure of ours is judged again, also where a process dies meanwhile."""
 
-from types import SimpleNamespace
-
 import pytest
 from ray import cloudpickle
 
-from haloforge.console.progress import Report
 from haloforge.errors import InfraError
-from haloforge.placement import Fleet
 from haloforge.runtime import judging
 from haloforge.runtime.judging import ProcessDiedError
 from haloforge.runtime.sampling import judge_again
 from haloforge.schema import Outcome
 from haloforge.store.shards import ShardWriter, read_judged
 from tests.support.builders.raft_runs import Row, stored, write_cycle
-from tests.support.observing import unobserved
+from tests.support.fakes.session import FakeSession
 
 ROWS = [Row("p", n, 1.0, outcome=Outcome.INFRA_ERROR if n % 2 else None) for n in range(40)]
 
@@ -48,9 +44,7 @@ def again(tmp_path, monkeypatch):
 
         monkeypatch.setattr(judging, "StoredSamples", Stored)
         monkeypatch.setattr(judging, "judged_rows", judged)
-        session = SimpleNamespace(
-            fleet=Fleet(1, 1, 1.0), report=Report(), observer=unobserved(), verifier_pool=None
-        )
+        session = FakeSession()
         nothing = None
         judge_again(session, tmp_path / "cycle_1", nothing, "toy", nothing)
         return passes

@@ -5,17 +5,15 @@ from types import SimpleNamespace
 import pytest
 
 from haloforge.config import load_settings
-from haloforge.console.progress import Report
 from haloforge.errors import InfraError
-from haloforge.placement import Fleet
 from haloforge.rollout.settings import sampling_of
-from haloforge.runtime import coordinators, repairing, sampling
+from haloforge.runtime import coordinators, prompts, repairing, sampling
 from haloforge.schema import Outcome
 from haloforge.store.repairs import REPAIRS, attempt_folder, read_repairs
 from haloforge.store.shards import read_judged
 from tests.support.builders.raft_runs import Row, problem, stored, tables
 from tests.support.builders.results import POLICY
-from tests.support.observing import unobserved
+from tests.support.fakes.session import FakeSession
 
 PROBLEMS = [problem("a"), problem("b")]
 LOST = ("b", 0)
@@ -34,14 +32,10 @@ class Machine:
             note_first_token=lambda: None,
             new_restarts=lambda: 0,
         )
-        self.session = SimpleNamespace(
-            verifier_pool=None,
+        self.session = FakeSession(
             settings=load_settings(None, {}),
-            report=Report(),
-            observer=unobserved(),
             tokenizer=lambda base: None,
             engines=lambda policy: pool,
-            fleet=Fleet(1, 1, 1.0),
         )
         stand_ins = {
             "ray": SimpleNamespace(put=lambda value: value),
@@ -50,7 +44,7 @@ class Machine:
             "judge_each": self.judged_again,
         }
         for name, value in stand_ins.items():
-            monkeypatch.setattr(sampling, name, value)
+            monkeypatch.setattr(prompts if hasattr(prompts, name) else sampling, name, value)
         for name, value in {
             "ray": stand_ins["ray"],
             "rollout_stage": lambda numbers, pool, requests, *others, stay: (numbers, requests),

@@ -205,3 +205,8 @@ RaftSettings.distill_reward_weight: 0.0
 VerifySettings.languages: []
 VerifySettings.environment: null
 BenchmarkSettings.max_tokens: null
+TrainSettings.adam_beta1: 0.9
+TrainSettings.adam_beta2: 0.999
+TrainSettings.adam_epsilon: null
+SftSettings.filter_overlong_prompts: true
+RaftSettings.filter_overlong_prompts: false

@@ -2,7 +2,6 @@
 
 import os
 from pathlib import Path
-from types import SimpleNamespace
 
 import pyarrow as pa
 import pyarrow.parquet as pq
@@ -10,7 +9,6 @@ import pytest
 import yaml
 
 from haloforge.config import load_settings
-from haloforge.console.progress import Report
 from haloforge.model.bases import Base
 from haloforge.model.policy import Policy
 from haloforge.raft.cycle import _Run
@@ -19,6 +17,7 @@ from haloforge.store.problems_table import PROBLEMS, PROBLEMS_SCHEMA, write_prob
 from haloforge.view.prompts import Problems
 from haloforge.view.sources import Source
 from tests.support.builders.raft_runs import problem
+from tests.support.fakes.session import FakeSession
 from tests.support.stored_run import stored
 
 POLICY = Policy("p", Base("p", "p", Path("p"), "p"), None, "p")
@@ -63,7 +62,9 @@ def test_a_raft_run_has_them_and_is_the_same_run_with_them(tmp_path):
     source = tmp_path / "problems.jsonl"
     source.write_text(problem("a").model_dump_json(exclude_defaults=True) + "\n")
     settings = load_settings(None, {"raft.prompts": str(source)})
-    session = SimpleNamespace(settings=settings, report=Report())
+    session = FakeSession(
+        settings=settings,
+    )
     run = tmp_path / "run"
     _Run.open(session, POLICY, run, fresh=False)
     identity = (run / "run.json").read_text()

@@ -4,13 +4,12 @@ from types import SimpleNamespace
 
 import pytest
 
-from haloforge.console.progress import Report
 from haloforge.errors import InfraError
 from haloforge.placement import Cluster, place
 from haloforge.runtime import update
 from haloforge.train.settings import TrainSettings
 from haloforge.train.trainer import RUN_ID
-from tests.support.observing import unobserved
+from tests.support.fakes.session import FakeSession
 
 
 def on(gpus, trainers=None):
@@ -41,13 +40,13 @@ def test_it_follows_from_rows_and_gpus(rows, gpus, given, batch, workers):
 def stopped(tmp_path, monkeypatch):
     """Begins a training on so many GPUs, which stops at once; returns its batch."""
 
-    def train(rows, base, adapter, work, settings, *_):
-        work.mkdir(exist_ok=True)
-        (work / RUN_ID).touch()
+    def train(rows, output, settings, **_):
+        output.mkdir(exist_ok=True)
+        (output / RUN_ID).touch()
         raise InfraError(str(settings.batch_size))
 
     def begin(gpus):
-        session = SimpleNamespace(report=Report(), observer=unobserved(), trainer_pool=None)
+        session = FakeSession()
         session.ran_out_of_memory, session.gpu_memory_gb = False, lambda: None
         session.rest_engines, session.room_for_trainers = lambda: None, lambda: on(gpus)
         session.told_adapted, session.tokenizer = True, lambda _: None

@@ -125,3 +125,11 @@ def test_offload_needs_something_to_offload():
     }
     with pytest.raises(InputError, match="cannot be cut by ZeRO 3"):
         load_settings(None, {"train.load_in_4bit": True, "train.zero_stage": 3})
+
+
+def test_adam_settings_must_not_contradict_the_json(tmp_path):
+    path = tmp_path / "adam.json"
+    path.write_text('{"optimizer": {"params": {"betas": [0.9, 0.95]}}}')
+    assert TrainSettings(deepspeed=str(path), adam_epsilon=1e-6).of_stage(1, None).epochs == 1
+    with pytest.raises(InputError, match=r"has 0.95, but train.adam_beta2 is 0.99"):
+        TrainSettings(deepspeed=str(path), adam_beta2=0.99)

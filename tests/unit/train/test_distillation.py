@@ -10,7 +10,7 @@ from trl.trainer.distillation_trainer import _chunked_divergence_loss
 
 from haloforge.model.bases import Base
 from haloforge.model.policy import Policy
-from haloforge.train import distillation, resident
+from haloforge.train import distillation, output_layer, resident
 from haloforge.train.examples import encode_rows
 from haloforge.train.loss import objective_sum
 from haloforge.train.objectives import Distill
@@ -71,7 +71,7 @@ def of_trl(student, teacher, rows, temperature):
 @pytest.mark.parametrize("trees", [False, True])
 @pytest.mark.parametrize("temperature", [1.0, 0.7])
 def test_loss_and_gradients_are_those_of_trl(tiny_model, monkeypatch, trees, temperature):
-    monkeypatch.setattr(distillation, "_CHUNK_LOGITS", 5 * 64)
+    monkeypatch.setattr(output_layer, "CHUNK_LOGITS", 5 * 64)
     student, teacher = model_of("llama", 32), model_of("qwen2", 48).requires_grad_(False)
     examples, _ = encode_rows(records(), tiny_model, 256)
     found = ours(student, teacher, examples, Distill(temperature), trees)

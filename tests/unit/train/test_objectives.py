@@ -21,7 +21,6 @@ from haloforge.train.loss import (
     Drawn,
     OnPolicy,
     Reference,
-    _head_sees,
     objective_sum,
     pack,
     sampled_ratio,
@@ -170,7 +169,7 @@ def test_raft_has_the_gradients_of_cross_entropy_to_the_bit(as_sampled, temperat
     model.zero_grad()
     tokens, positions, targets = map(torch.from_numpy, pack(samples, SEQUENCES))
     predicting = targets != IGNORED
-    with _head_sees(model, predicting):
+    with model.lm_head.register_forward_pre_hook(lambda _, states: states[0][predicting][None]):
         logits = model(input_ids=tokens, position_ids=positions, use_cache=False).logits
     plain = cross_entropy(logits[0] / temperature, targets[predicting], reduction="sum")
     (plain * 0.1).backward()

@@ -99,7 +99,7 @@ def test_a_long_prompt_is_computed_once(tiny_model):
     ]
     examples, _ = encode_rows(records, tiny_model, 2048)
     config = model_of("llama", max_position_embeddings=4096).config
-    settings = TrainSettings(micro_batch_tokens=1024)
+    settings = TrainSettings().on(gpu=False, longest=1100)
     for workers, most in ((1, 4 * 1800), (4, 1800), (8, 1500)):
         for batches in laid_out(examples, config, workers, settings):
             assert 0 < sum(tokens_of(examples, batch) for batch in batches) <= most
@@ -147,3 +147,11 @@ def test_no_division_has_fewer_tokens(seed):
     found = sizes([start for start, _ in _spans(lengths, shared, limit)])
     assert max(found) <= limit
     assert sum(found) == min(sum(each) for each in every if max(each) <= limit)
+
+
+def test_trees_keep_to_the_limit_of_a_micro_batch(tiny_model):
+    examples, _ = encode_rows(groups(np.random.default_rng(0)), tiny_model, 256)
+    limit = int(examples.length.max()) + 10
+    settings = TrainSettings(micro_batch_tokens=limit)
+    for batch in laid_out(examples, model_of("llama").config, settings=settings)[0]:
+        assert isinstance(batch[0], Tree) and tokens_of(examples, batch) <= limit

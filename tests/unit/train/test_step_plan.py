@@ -170,3 +170,15 @@ def test_a_cpu_computes_fewer_tokens_at_once_and_a_setting_decides():
     plan = StepPlan([500] * 8, batch_size=8, epochs=1, seed=0)
     sizes = [len(batch) for batch in plan.micro_batches(0, 1, DEFAULT.on(gpu=False))[0]]
     assert sizes == [2] * 4
+
+
+@given(plans, st.integers(1, 3), st.integers(1, 5000))
+def test_only_a_single_row_exceeds_the_limit_of_a_micro_batch(plan, workers, limit):
+    dealt = plan.micro_batches(0, workers, TrainSettings(micro_batch_tokens=limit))
+    batches = [batch for worker in dealt for batch in worker if batch]
+    assert sorted(row for batch in batches for rows in batch for row in rows) == sorted(
+        plan.rows(0)
+    )
+    for batch in batches:
+        width = max(sum(plan.lengths[row] for row in rows) for rows in batch)
+        assert len(batch) * width <= limit or sum(map(len, batch)) == 1

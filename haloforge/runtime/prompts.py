@@ -1,0 +1,75 @@
+"""Turns problems into the prompts of engines, and checks that they leave room for a completion."""
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+from haloforge.errors import InputError
+from haloforge.model.policy import Policy
+from haloforge.plan.shape import max_positions
+from haloforge.rollout.engine import Prompt
+from haloforge.rollout.settings import Sampling
+from haloforge.runtime.session import Session
+from haloforge.schema import Problem
+from haloforge.tasks.chat import begun_answer, encode_prefix, opened_reasoning, render_prompt
+from haloforge.tasks.problems import answer_start
+
+_MANY = 5000  # prompts, which take some seconds
+
+
+def encode_prompts(
+    session: Session, policy: Policy, problems: Iterable[Problem]
+) -> Iterator[Prompt]:
+    """The prompts of `problems` for `policy`, in their order."""
+    tokenizer = session.tokenizer(policy.base)
+    system = policy.system_prompt(session.settings.system)
+    reasoning = opened_reasoning(tokenizer)
+    for problem in problems:
+        start = answer_start(problem, tokenizer)
+        if problem.prefix is None:
+            render = begun_answer if problem.extraction == "evalplus" else render_prompt
+            ids = render(tokenizer, problem.turns(system), start)
+            opened = "" if start.strip() else reasoning
+            yield Prompt(ids, start, tuple(problem.stop) or None, opened)
+        else:
+            ids = encode_prefix(tokenizer, problem.prefix)
+            yield Prompt(ids, start, tuple(problem.stop), may_reason=False)
+
+
+def prompt_lengths(session: Session, policy: Policy, problems: Sequence[Problem]) -> dict[str, int]:
+    """The number of tokens in each problem's prompt, by its id."""
+    if len(problems) > _MANY:
+        session.report.say(f"measuring {len(problems):,} prompts for {policy.name} ...")
+    prompts = zip(problems, encode_prompts(session, policy, problems), strict=True)
+    return {problem.problem_id: len(prompt.token_ids) for problem, prompt in prompts}
+
+
+def require_context(
+    session: Session,
+    policy: Policy,
+    lengths: Mapping[str, int],
+    sampling: Sampling,
+    *,
+    has_begun: bool,
+    otherwise: str | None = None,
+) -> None:
+    """Raises InputError if a prompt and its completion may exceed `rollout.max_model_len`.
+
+    The error advises a longer context if the model has one, and `otherwise` is the alternative.
+    That changes a run's identity, so it needs `--fresh` if the run `has_begun`.
+    """
+    limit, most = session.settings.rollout.max_model_len, sampling.most_tokens
+    overlong = [name for name, length in lengths.items() if length + most > limit]
+    if not overlong:
+        return
+    longest = max(overlong, key=lengths.__getitem__)
+    needed = lengths[longest] + most
+    in_benchmark = session.settings.benchmark.max_tokens == sampling.max_tokens
+    advice = otherwise or f"lower {'benchmark' if in_benchmark else 'rollout'}.max_tokens"
+    if has_begun:
+        advice += " and start again with --fresh"
+    if needed <= max_positions(policy):
+        advice = f"set rollout.max_model_len={needed}, or {advice}"
+    raise InputError(
+        f"problem '{longest}': the longest prompt, {lengths[longest]} tokens, and {most} "
+        f"completion tokens exceed rollout.max_model_len={limit} (too long: {len(overlong):,} of "
+        f"{len(lengths):,} prompts); {advice}"
+    )

@@ -1,0 +1,61 @@
+"""The memory of a forward and backward pass, counted from the tensors that autograd keeps.
+
+The counts are for a dense transformer with a gated MLP, whose attention kernel keeps no matrix of
+scores. `tests/integration/train/test_peak_memory.py` compares them with real passes.
+"""
+
+from haloforge.train.model import ModelSize
+from haloforge.train.output_layer import chunk_tokens
+from haloforge.train.settings import TrainSettings
+
+# The fp32 copies of a chunk's logits that exist at once in the backward pass.
+_LOGIT_COPIES, _DISTILLED_COPIES = 3, 7
+
+
+def pass_memory(
+    size: ModelSize,
+    settings: TrainSettings,
+    tokens: int,
+    predicted: int,
+    mask_length: int = 0,
+    teacher: ModelSize | None = None,
+) -> dict[str, float]:
+    """The bytes of `activations` and `logits` at the peak of a micro-batch with this many `tokens`,
+    of which `predicted` have a loss. `mask_length` is the length of its sequences if they need an
+    attention mask, as packed or padded rows do. `teacher` is that of distillation."""
+    width = 2 if settings.dtype == "bf16" else 4
+    layer = tokens * _layer_bytes(size, settings, width, mask_length)
+    state = tokens * size.hidden * width
+    kept = size.layers * (state if settings.gradient_checkpointing else layer)
+    kept += tokens * mask_length  # the mask as booleans
+
+    # The peak comes either at the output layer, or later in the backward pass of the last MLP.
+    copies = (_DISTILLED_COPIES if teacher else _LOGIT_COPIES) + size.soft_cap
+    logits = 4 * copies * min(predicted, chunk_tokens(size.vocabulary)) * size.vocabulary
+    if not settings.use_lora:  # the chunks' gradients of the output layer are summed
+        gradient = size.vocabulary * size.hidden * width
+        logits = max(logits + gradient, 3 * gradient)
+    at_output = tokens * size.hidden * 4 + 2 * state
+    at_mlp = 2 * tokens * size.intermediate * width + 2 * state
+    if settings.gradient_checkpointing:
+        at_mlp += layer
+    peak = kept + max(at_output + logits, at_mlp)
+    if teacher:  # it runs first and without gradients, and only its last states are kept
+        in_teacher = tokens * width * (3 * teacher.intermediate + 4 * teacher.hidden)
+        peak = max(peak + predicted * teacher.hidden * width, in_teacher + tokens * mask_length)
+    return {"activations": peak - logits, "logits": logits}
+
+
+def _layer_bytes(size: ModelSize, settings: TrainSettings, width: int, mask_length: int) -> int:
+    """What one layer keeps for each token. A value has `width` bytes."""
+    hidden, inner, queries = size.hidden, size.intermediate, size.query_width or size.hidden
+    normalized = size.norm_width or 2 * hidden
+    # With a mask, transformers repeats the keys and values for each query head.
+    keys = queries if mask_length else size.key_width or queries
+    values = 2 * queries + 2 * keys + mask_length + 3 * inner
+    values += 7 * settings.lora.rank if settings.use_lora else normalized
+    if settings.use_lora and settings.lora.dropout:  # a copy and a mask for each linear layer
+        inputs = (5 * hidden + queries + inner) * (width + 1)
+    else:
+        inputs = (2 * hidden + inner) * width
+    return 4 * normalized + values * width + inputs

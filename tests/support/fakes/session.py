@@ -1,0 +1,39 @@
+"""The one stand-in for `Session`, for tests that start no Ray or no real engines."""
+
+from functools import cache
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from haloforge.config import load_settings
+from haloforge.model.tokenizer import load_tokenizer
+from haloforge.placement import Cluster, Fleet, place
+from haloforge.runtime.session import Session
+from tests.support.builders.tiny import make_tiny_model
+from tests.support.observing import unobserved
+
+
+@cache
+def tiny_tokenizer():
+    with TemporaryDirectory() as folder:
+        return load_tokenizer(make_tiny_model(Path(folder)))
+
+
+class FakeSession(Session):
+    """A session on two CPUs, on which every model fits and has the tiny model's tokenizer.
+    `replaced` may only name attributes that a real session has."""
+
+    placement = place(Cluster(2, 0, 2))
+    fleet = Fleet(1, 1, 1.0)
+
+    def __init__(self, settings=None, **replaced):
+        super().__init__(settings or load_settings())
+        self.observer = unobserved()
+        for name, value in replaced.items():
+            assert hasattr(self, name), f"Session has no attribute {name}"
+            setattr(self, name, value)
+
+    def check_memory(self, policy, *parts):
+        pass
+
+    def tokenizer(self, base):
+        return tiny_tokenizer()
