@@ -24,7 +24,7 @@ endif
 # anew.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: venv sandbox model libraries servers demo demo-full demo-seeds study test test-all test-gpu test-gpu-pins lint perf chaos soak clean requirements
+.PHONY: venv sandbox model libraries servers demo demo-full demo-seeds study test test-all test-gpu test-gpu-cluster test-gpu-pins lint perf chaos soak clean requirements
 
 venv: $(STAMP)
 
@@ -102,6 +102,10 @@ test-all: $(TOOLS) sandbox model libraries servers
 # nothing: `make venv STACK=gpu` comes first.
 test-gpu:
 	$(BIN)/halo-forge doctor --run
+
+# Submits the shipped GPU files as jobs to Ray nodes with pretend GPUs on this machine.
+test-gpu-cluster: $(TOOLS) sandbox
+	$(BIN)/python -m pytest -n $(WORKERS) --dist worksteal tests/gpu_cluster
 
 # Runs the libraries of the GPU pins as far as they go without a GPU. They get an environment of their
 # own (9 GB), from which anything that is not pinned is removed.

@@ -1,0 +1,122 @@
+"""The shipped GPU files run as Ray jobs. Only models, data and amounts of work are replaced."""
+
+import json
+from collections import Counter
+
+import pytest
+
+from haloforge.benchmark.results import read_result
+from haloforge.store.layout import STATISTICS
+from haloforge.store.remote import run_folder
+from tests.support.runs import jsonl, sample_ids
+from tests.support.servers.object_storage import BUCKET
+
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
+
+
+def problems(path, outputs, language="python"):
+    """A file with a problem for each of `outputs`, which its program must print."""
+    rows = [
+        {"problem_id": f"{path.stem}{n}", "prompt": f"Print {output}, for {path.stem} {n}."}
+        | {"language": language, "tests": [{"stdin": "", "stdout": output}]}
+        for n, output in enumerate(outputs)
+    ]
+    return jsonl(path, rows)
+
+
+def gpus_of(cluster, event):
+    """How often the event happened on each GPU."""
+    return Counter(gpu for each in cluster.events(event) for gpu in each["gpus"])
+
+
+def checked_cycles(cluster, run):
+    """The records of a run's cycles, each of which must have sampled from the one before it."""
+    assert not cluster.events("engine is out of memory", "trainer is out of memory")
+    assert {each["backend"] for each in cluster.events("trainer starts")} == {"nccl"}
+    assert {each["dtype"] for each in cluster.events("trainer loads")} == {"bf16"}
+    assert {*sample_ids(run).values()} == {1}
+    records = json.loads((run / STATISTICS).read_text())
+    assert all(record["training"]["grad_norm"] > 0 for record in records)
+    policies = [record["policy"] for record in records]
+    assert len({*policies}) == len(policies)
+    assert {*policies[1:]} <= {each["policy"] for each in cluster.events("engine loads")}
+    return records
+
+
+def test_grpo_in_object_storage_loses_a_node_and_is_benchmarked(
+    cluster, drafting_model, tmp_path, store
+):
+    output = f"s3://{BUCKET}/grpo"
+    words = "--config", "jobs/grpo.yaml", "--model", drafting_model, "--output", output
+    words += "--prompts", problems(tmp_path / "train.jsonl", [*"1212121212", "1 " * 9000])
+    nodes = cluster.resize(1, 1)
+    job = cluster.submit("raft", *words, "--cycles", 3, "--problems-per-cycle", 4)
+    job.wait_for(lambda: len(cluster.events("trainer trains")) == 4)
+    cluster.kill_node(nodes[0])
+    assert gpus_of(cluster, "trainer starts") == {f"{node}:0": 1 for node in nodes}
+    assert gpus_of(cluster, "engine sleeps") == {f"{node}:0": 2 for node in nodes}
+    log = job.finish()
+    assert "1 of 11 problems left out" in log
+    assert "1 GPU node lost; the run continues with 1 engine and 1 trainer" in log
+    run = run_folder(output)
+    records = checked_cycles(cluster, run)
+    assert [record["selection"]["samples"] for record in records] == [32] * 3
+    assert records[0]["selection"]["outcomes"].keys() == {"passed", "wrong_answer"}
+    assert json.loads((run / "cycle_3/optimizer/index.json").read_text())["steps"] == 3
+    assert cluster.events("trainer loads")[0]["adam"] == [0.9, 0.95, 1e-15]
+    assert cluster.events("trainer starts")[0]["timeout_s"] < 1800
+    for load in cluster.events("engine loads"):  # each node has fetched its own copy
+        assert f"/{load['gpus'][0].partition(':')[0]}-cache/" in load["path"]
+
+    nodes = cluster.resize(1, 1)
+    words = "--config", "jobs/grpo.yaml", "--model", f"{output}/cycle_3_final"
+    words += "--prompts", problems(tmp_path / "test.jsonl", "1212"), "--samples", 10
+    cluster.submit("benchmark", *words, "--output", tmp_path / "benchmark").finish()
+    assert gpus_of(cluster, "engine loads") == {f"{node}:0": 1 for node in nodes}
+    result = read_result(tmp_path / "benchmark")
+    assert result.complete and 0 < result.measures["pass@1"].mean < 1
+
+
+def test_the_cpp_recipe_keeps_its_colocated_trainers_through_long_cycles(
+    cluster, cpp_model, tmp_path
+):
+    settings = [f"model={cpp_model}", "sft.data=starter", "sft.limit=4", "raft.cycles=2"]
+    for stage in ("raft", "benchmark"):
+        settings.append(f"{stage}.prompts={problems(tmp_path / f'{stage}.jsonl', '1212', 'cpp')}")
+    words = "--config", "recipe/cpp-qwen", "--output", tmp_path / "run"
+    [node] = cluster.resize(2)
+    cluster.submit("pipeline", *words, settings=settings).finish()
+    assert len(checked_cycles(cluster, tmp_path / "run/raft")) == 2
+    # Trainers start once for SFT, and once for both cycles.
+    for event, times in {"engine starts": 1, "engine wakes": 3, "trainer starts": 2}.items():
+        assert gpus_of(cluster, event) == {f"{node}:0": times, f"{node}:1": times}, event
+    assert read_result(tmp_path / "run/benchmark/raft").complete
+
+
+def test_the_mbpp_recipe_shares_one_gpu_with_its_teacher(
+    cluster, python_model, teacher_model, tmp_path
+):
+    settings = [f"model={python_model}", f"raft.teacher={teacher_model}"]
+    settings += ["raft.cycles=2", "raft.teacher_samples=1"]
+    for stage in ("raft", "benchmark"):
+        settings.append(f"{stage}.prompts={problems(tmp_path / f'{stage}.jsonl', '123')}")
+    words = "--config", "recipe/mbpp-qwen", "--output", tmp_path / "run"
+    cluster.resize(1)
+    cluster.submit("pipeline", *words, settings=settings).finish()
+    records = checked_cycles(cluster, tmp_path / "run/raft")
+    assert [record["selection"]["taught"] for record in records] == [1, 1]
+    assert read_result(tmp_path / "run/benchmark/raft").complete
+
+
+def test_tensor_parallel_engines_and_zero_3_trainers_have_a_node_each(cluster, cpp_model, tmp_path):
+    words = "--config", "jobs/configs/qwen-32b-8gpu.yaml", "--model", cpp_model, "--cycles", 2
+    words += "--prompts", problems(tmp_path / "train.jsonl", "121", "cpp")
+    words += "--eval-prompts", problems(tmp_path / "validation.jsonl", "12", "cpp")
+    cluster.resize(4, 4)
+    cluster.submit("raft", *words, "--output", tmp_path / "run").finish()
+    assert len(checked_cycles(cluster, tmp_path / "run")) == 2
+    assert [len(each["gpus"]) for each in cluster.events("engine starts")] == [2, 2]
+    assert [each["zero"] for each in cluster.events("trainer loads")] == [3] * 4
+    engines, trainers = (gpus_of(cluster, f"{part} starts") for part in ("engine", "trainer"))
+    assert len(engines | trainers) == 8 and len({gpu[:-2] for gpu in trainers}) == 1
+    assert not cluster.events("engine sleeps")
