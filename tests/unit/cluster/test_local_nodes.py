@@ -1,6 +1,7 @@
 """`cluster/local.sh` with a stand-in for Ray: it ends all that it started, and nothing else."""
 
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -146,7 +147,7 @@ def test_the_token_is_in_a_file_of_ours_alone(local, folder):
     said = started.stdout + started.stderr
     said += "".join(path.read_text() for path in (folder / "logs").iterdir())
     assert token not in said
-    assert f"token {folder}/token -m ray" in said
+    assert re.search(rf"token {folder}/token \S*ray_start.py start", said)
 
 
 def test_a_killed_node_is_gone_at_once_and_comes_back(local, folder):

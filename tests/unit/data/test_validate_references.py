@@ -1,7 +1,6 @@
 """`data validate`: which references are judged, in what language, and what verdicts say of them."""
 
 import json
-from types import SimpleNamespace
 from typing import Any
 
 import numpy as np
@@ -18,7 +17,6 @@ from haloforge.runtime.judging import ProcessDiedError
 from haloforge.schema import Problem
 from haloforge.tasks.problems import parse_problem
 from haloforge.tasks.showing import asserts_of, names_called
-from haloforge.verify.settings import VerifySettings
 from tests.support.fakes.session import FakeSession
 
 TESTS = [{"stdin": "1", "stdout": "2"}]
@@ -139,10 +137,7 @@ def test_what_was_under_way_where_a_process_died_is_judged_again(tmp_path, monke
     monkeypatch.setattr(judging, "StoredSamples", Stored)
     monkeypatch.setattr(judging, "judged_rows", judged_rows)
     monkeypatch.setattr("ray.put", lambda value: value)
-    settings = SimpleNamespace(verify=VerifySettings())
-    session = FakeSession(
-        settings=settings,
-    )
+    session = FakeSession()
     assert references.judge_references(session, [str(path)], found) == 6
     assert passes == [
         ["0/python", "0/cpp", "1/python", "1/cpp"],
