@@ -97,6 +97,7 @@ def problem_of(given: Given, entry_point: str | None = None) -> Problem:
     from haloforge.files.rows import without_nulls
     from haloforge.tasks.forms.cases import judge_fields
     from haloforge.tasks.problems import parse_problem
+    from haloforge.verify.kinds import judge_named
 
     if isinstance(given, Problem):
         return given
@@ -115,7 +116,8 @@ def problem_of(given: Given, entry_point: str | None = None) -> Problem:
     except ValueError as error:
         raise InputError(f"field 'tests': {error}") from None
     fields |= judge | ({"limits": fields["limits"]} if "limits" in fields else {})
-    if entry_point and "test_code" in fields and fields.get("judge") != "program":
+    takes_entry_point = not judge_named(fields.get("judge")).appends_tests
+    if entry_point and "test_code" in fields and takes_entry_point:
         fields.setdefault("entry_point", entry_point)
     prompt = {} if fields.keys() & {"messages", "prefix"} else {"prompt": ""}
     return parse_problem({**prompt, **fields}, "problem")

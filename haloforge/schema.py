@@ -222,6 +222,11 @@ class Problem(Row):
                 raise ValueError(f"'entry_point' must be a name or 'Class().method', not '{entry}'")
         return self
 
+    @property
+    def has_tests(self) -> bool:
+        """Whether its judge does more than compile."""
+        return self.judge != "compile"
+
     def turns(self, system: str | None = None) -> list[Message]:
         """The conversation to answer; `system` is used if the problem has no system prompt."""
         return asked_turns(self.messages, self.prompt, self.system or system)

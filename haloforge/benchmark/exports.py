@@ -11,7 +11,7 @@ from haloforge.schema import Problem
 from haloforge.store.run import write_atomic
 from haloforge.store.shards import Judged
 from haloforge.tasks.suites import suite_of
-from haloforge.verify.extract import answer_of
+from haloforge.verify.answers import answer_of
 from haloforge.verify.settings import VerifySettings
 
 LIVECODEBENCH = "livecodebench.json"

@@ -34,11 +34,12 @@ from haloforge.store.repairs import later_attempts
 from haloforge.store.run import Identity, identity_of, open_run, stored_identity, write_atomic
 from haloforge.store.shards import Judged, read_judged, working_seconds
 from haloforge.store.storage import apart
-from haloforge.tasks.chat import begun_answer, render_prompt
 from haloforge.tasks.keys import question_of
 from haloforge.tasks.measured import official_suite, problems_to_measure, with_protocol
 from haloforge.tasks.problems import begun_with, prompts_digest
+from haloforge.tasks.prompt_styles import EvalPlusStyle, PromptStyle
 from haloforge.tasks.suites.protocol import OFFICIAL, OWN
+from haloforge.tasks.task import Task
 
 
 def benchmark(
@@ -77,11 +78,14 @@ def benchmark(
     noted: Identity = {"weights": policy.digest}
     if official_suite(settings):
         identity["protocol"] = OFFICIAL
-        first = problems[0]
-        if first.extraction == "evalplus" and first.prefix is None and not server:
-            turns = first.turns(policy.system_prompt(settings.system))
-            how = session.tokenizer(policy.base), turns, first.answer_start or ""
-            if begun_answer(*how) != render_prompt(*how):
+        prompt = Task(problems[0]).prompt
+        if isinstance(prompt, EvalPlusStyle) and not server:
+            tokenizer, system = (
+                session.tokenizer(policy.base),
+                policy.system_prompt(settings.system),
+            )
+            usual = PromptStyle(problems[0]).token_ids(tokenizer, system)
+            if prompt.token_ids(tokenizer, system) != usual:
                 identity["asked"] = "in the template's form"  # earlier runs were not
     elif suite:  # or it would count as one of before there were protocols
         noted["protocol"] = OWN
@@ -110,7 +114,16 @@ def benchmark(
     write_problems(output, problems)
     with session.observer.run(output, "benchmark", settings.model_dump(mode="json")):
         with session.observer.phase("measure"):
-            draw = Draw(policy, problems, chosen.samples, sampling, run, 0, output, title)
+            draw = Draw(
+                policy=policy,
+                problems=problems,
+                samples=chosen.samples,
+                sampling=sampling,
+                run=run,
+                cycle=0,
+                folder=output,
+                title=title,
+            )
             if server:
                 ask_and_judge(session, replace(draw, raw=chosen.raw), server, settings)
             else:

@@ -23,8 +23,7 @@ from haloforge.schema import Outcome, Problem, digest
 from haloforge.store.shards import Judged, is_lost
 from haloforge.tasks.measured import departures, official_suite, with_protocol
 from haloforge.tasks.problems import prompts_digest
-from haloforge.verify.answers import Answer, describe
-from haloforge.verify.extract import answer_of
+from haloforge.verify.answers import Answer, answer_of, describe
 from haloforge.verify.settings import VerifySettings
 
 SHARES = ("no_code", "cut_off", "timed_out", "trivial")

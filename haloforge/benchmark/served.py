@@ -4,21 +4,19 @@ import os
 from dataclasses import dataclass, field
 from pathlib import Path
 
-import ray
-
 from haloforge.benchmark.results import MeasureSettings
 from haloforge.config import Settings
 from haloforge.config.generate import GenerateSettings
 from haloforge.errors import InfraError, InputError, ResourceError
 from haloforge.model.bases import Base
 from haloforge.model.policy import Policy
-from haloforge.runtime.sampling import Draw, judge_again
-from haloforge.runtime.served import Server, Wanted, judge_and_commit
+from haloforge.runtime.sampling import Draw, store_of
+from haloforge.runtime.served import Server, Wanted
 from haloforge.runtime.session import Session
-from haloforge.store.shards import archive_corrupt, compact
+from haloforge.store.shards import compact
 from haloforge.store.storage import is_served
 from haloforge.tasks.suites.protocol import OFFICIAL
-from haloforge.verify.problems import SharedProblems
+from haloforge.tasks.task import Task
 
 
 @dataclass(frozen=True)
@@ -47,20 +45,24 @@ def ask_and_judge(session: Session, draw: Draw, server: Server, settings: Settin
     it raises InfraError, after all answers are committed."""
     if settings.benchmark.attempts > 1:
         raise InputError("benchmark.attempts needs a model on this machine, not a server")
-    if plain := [each.problem_id for each in draw.problems if each.prefix is not None]:
+    if plain := [each.problem_id for each in draw.problems if not Task(each).prompt.is_chat]:
         raise InputError(
             f"problem '{plain[0]}' is a text to continue, but a server is asked by chat; use "
             "problems or a prompt style for chat models"
         )
-    folder, title, by_id = draw.folder, draw.title, {p.problem_id: p for p in draw.problems}
-    verify = settings.verify.model_copy(update={"raw": True} if draw.raw else {})
+    store, title = store_of(session, draw, settings.verify), draw.title
     wanted = [Wanted(draw.run, 0, p, at) for p in draw.problems for at in range(draw.samples)]
-    server = server.sampling_as(draw.sampling, settings.generate)
-    samples, counts = server.samples(session, wanted, settings.system, draw.sampling, folder, title)
-    archive_corrupt(folder)
-    judge_again(session, folder, ray.put(SharedProblems(by_id)), title, verify)
-    judge_and_commit(session, samples, by_id, folder, title, verify)
-    compact(folder)
+    samples, counts = server.sampling_as(draw.sampling, settings.generate).samples(
+        session,
+        wanted,
+        system=settings.system,
+        sampling=draw.sampling,
+        folder=draw.folder,
+        title=title,
+    )
+    store.resume()
+    store.judge(samples)
+    compact(draw.folder)
     answered = {each.sample_id for each in samples}
     if missing := [each.problem.problem_id for each in wanted if each.sample_id not in answered]:
         left = f"{title}: {len(missing)} of {len(wanted)} requests have no answer"

@@ -42,10 +42,11 @@ def config_command(
         halo-forge config --resolved --config recipe/demo
     """
     if resolved:
-        from haloforge.config import dumped
+        from haloforge.config.resolved import resolved_yaml
 
-        tree = settings_of(**given).model_dump(mode="json")
-        show(as_json, lambda: tree, lambda: dumped(tree).rstrip())
+        settings = settings_of(**given)
+        tree = settings.model_dump(mode="json")
+        show(as_json, lambda: tree, lambda: resolved_yaml(settings).rstrip())
         return
     from haloforge.config.described import described
 

@@ -29,6 +29,7 @@ EPILOG = (
 )
 _COMMANDS = {
     "benchmark": ("benchmark:benchmark_group", "Evaluate models: compile@k and pass@k."),
+    "cache": ("cache:cache_group", "List and prune this machine's cache."),
     "config": ("config:config_command", "List, search and resolve settings."),
     "data": ("data:data_group", "Prepare, validate, split and generate datasets."),
     "demo": ("pipeline:demo_command", "Train a small model end to end in ten minutes."),

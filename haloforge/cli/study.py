@@ -19,8 +19,7 @@ from haloforge.console.output import json_option, show, to_stderr
 @click.option(
     "--results",
     type=FOLDER,
-    default=Path("jobs/results/study"),
-    show_default=True,
+    show_default="OUTPUT/results",
     help="The folder for the results. Each finished seed writes seed_N.json.",
 )
 @click.option(
@@ -33,7 +32,7 @@ from haloforge.console.output import json_option, show, to_stderr
 @json_option
 @shared_options
 def study_command(
-    output: str, results: Path, seeds: list[int], as_json: bool, fresh: bool, **options: Any
+    output: str, results: Path | None, seeds: list[int], as_json: bool, fresh: bool, **options: Any
 ) -> None:
     """Runs the pipeline once for each seed, and pools the results.
 
@@ -41,10 +40,13 @@ def study_command(
 
     \b
     Example:
-        halo-forge study --config my.yaml --seeds 0,1,2 --results runs/results
+        halo-forge study --config my.yaml --seeds 0,1,2 --output runs/my-study
     """
-    from haloforge.store.storage import within
+    from haloforge.store.storage import apart, within
 
+    if results is None:  # they are local files, even if the runs are in object storage
+        local = Path("runs", apart(output)[0].partition("://")[2]) if "://" in output else output
+        results = Path(local, "results").expanduser()
     places = within(output, [f"seed_{seed}" for seed in seeds])
     runs = [
         settings_of(**options, seed=seed, output=place)

@@ -208,7 +208,9 @@ def save_settings(settings: Settings, folder: Path) -> None:
     path = folder / CONFIG
     if path.exists() and not _is_dumped(path):
         archive(path)
-    write_atomic(path, dumped(settings.model_dump(mode="json")))
+    # In a file that is used again, these defaults would replace those of a server's backend.
+    generate = settings.generate.model_dump(mode="json", exclude_unset=True)
+    write_atomic(path, dumped(settings.model_dump(mode="json") | {"generate": generate}))
 
 
 def dumped(tree: Any) -> str:

@@ -122,7 +122,7 @@ def _problem(place: str, line: str) -> dict[str, Any]:
         "prompt": digest64(problem.prefix or str(problem.turns()), problem.language),
         "problem": digest64(problem.problem_id),
         "name": digest64(problem.problem_id, problem.language),
-        "tested": problem.judge != "compile",
+        "tested": problem.has_tests,
         "bytes": len(line),
     }
 

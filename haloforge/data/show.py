@@ -21,6 +21,7 @@ from haloforge.tasks.keys import digest64, encodable
 from haloforge.tasks.problems import is_answered, may_hold_tests
 from haloforge.tasks.showing import asserts_of
 from haloforge.verify.blocks import blocks
+from haloforge.verify.kinds import judge_named
 from haloforge.verify.toolchains import language_of
 
 if TYPE_CHECKING:
@@ -122,7 +123,7 @@ def row_facts(
         judge = "stdio" if row.get("tests") else "function" if tests else "compile"
     content = "\n".join(turn["content"] for turn in turns)
     names = {
-        "language": row.get("language") or ("sql" if judge == "sql" else fenced_language(content)),
+        "language": row.get("language") or judge_named(judge).language or fenced_language(content),
         "difficulty": row.get("difficulty"),
         "licence": row.get("license"),
         "judge": judge,

@@ -14,6 +14,7 @@ from haloforge.model.merge import SHARD_BYTES
 from haloforge.placement import Placement
 from haloforge.plan.nodes import Seats
 from haloforge.plan.shape import Shape
+from haloforge.rollout.engine import computed_dtype
 from haloforge.rollout.swap import prefers_lora
 from haloforge.rollout.vllm_engine import CPU_KV_CACHE_GB, VLLM_SHARE, lora_capacity
 from haloforge.train.deepspeed_config import deepspeed_config
@@ -187,7 +188,8 @@ def host(
     engines, trainers = seats.engines, seats.trainers
     always: Items = {"processes": (engines + trainers) * process_gb * GB}
     if not on_gpu:
-        always["engines' weights"] = engines * weights
+        dtype = computed_dtype(settings.rollout.dtype, True, settings.rollout.upcast_on_cpu)
+        always["engines' weights"] = engines * (4.0 * size if dtype == "float32" else weights)
         always["KV cache"] = engines * (settings.rollout.kv_cache_gb or CPU_KV_CACHE_GB) * GB
     if placement.trainers_stay:
         always.update({name: trainers * taken for name, taken in trainer.items()})

@@ -5,6 +5,7 @@ from pathlib import Path
 from haloforge.config import RAFT_LEARNING_RATE, Settings
 from haloforge.config.raft import RaftSettings
 from haloforge.errors import InputError
+from haloforge.raft.schedule import schedule_of
 from haloforge.rollout.settings import Sampling, sampling_of
 from haloforge.store.run import FIRST_DEFAULTS, stored_identity
 from haloforge.train.objectives import Distill, Objective, find_objective
@@ -25,7 +26,7 @@ def raft_sampling(settings: Settings) -> Sampling:
                 "0, rollout.top_p=1 and rollout.top_k=0"
             )
         rollout = rollout.model_copy(update={"logprobs": True})
-    if settings.raft.problems_per_cycle:  # for the entropy, and to train on the sampled tokens
+    if schedule_of(settings.raft).keeps_logprobs:
         rollout = rollout.model_copy(update={"logprobs": True})
     if settings.raft.temperature_in_loss and not rollout.temperature:
         raise InputError("raft.temperature_in_loss needs a temperature above 0")

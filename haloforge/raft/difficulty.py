@@ -21,6 +21,7 @@ from pydantic.dataclasses import dataclass
 from haloforge.config.raft import RaftSettings
 from haloforge.errors import HaloforgeError, InfraError, InputError
 from haloforge.files.jsonl import first_fault, read_jsonl, write_jsonl
+from haloforge.raft.schedule import schedule_of
 from haloforge.schema import Problem
 from haloforge.store.atomic import replacing
 from haloforge.store.remote import saved
@@ -91,7 +92,7 @@ def plan(
     rates = [recent.get(problem.problem_id, low) for problem in problems]
     easy, hard = sum(rate > high for rate in rates), sum(rate < low for rate in rates)
     chosen = [each for each, rate in zip(problems, rates, strict=True) if low <= rate <= high]
-    if not chosen and not settings.problems_per_cycle:
+    if not chosen and not schedule_of(settings).may_skip:
         raise HaloforgeError(
             f"raft cycle {cycle}: the curriculum leaves no problem to sample: {easy} skipped as "
             f"too easy, {hard} as too hard. Use another --output and widen raft.curriculum_bounds, "

@@ -8,7 +8,7 @@ from haloforge.benchmark.measure import benchmark
 from haloforge.benchmark.results import RESULTS, alike, read_result
 from haloforge.model.policy import Policy, resolve_policy
 from haloforge.raft.scores import Score as Score
-from haloforge.raft.scores import fallen, last_gain
+from haloforge.raft.scores import comparable, fallen, last_gain
 from haloforge.runtime.session import Session
 from haloforge.store.layout import BEST, BEST_RECORD, START_EVAL, CycleFolder
 from haloforge.store.run import write_atomic
@@ -79,7 +79,7 @@ class HeldOut:
     @property
     def best(self) -> Score:
         """The best score, the first of equal ones."""
-        return max(self.scores, key=lambda score: (score.estimate.mean, -score.cycle))
+        return max(comparable(self.scores), key=lambda score: (score.estimate.mean, -score.cycle))
 
     def stops(self, cycle: int) -> bool:
         """Whether the run ends after `cycle`, as `raft.patience` says."""

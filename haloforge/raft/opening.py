@@ -10,6 +10,7 @@ from haloforge.raft import difficulty
 from haloforge.raft.derived import as_begun, raft_objective, raft_sampling, raft_training
 from haloforge.raft.lengths import fitting_problems
 from haloforge.raft.rollouts import Rollouts
+from haloforge.raft.schedule import CycleSchedule, schedule_of
 from haloforge.raft.teacher import Teacher
 from haloforge.raft.teaching import teacher_of
 from haloforge.runtime.readiness import check_judges
@@ -18,9 +19,9 @@ from haloforge.runtime.update import check_trainable
 from haloforge.store.problems_table import write_problems
 from haloforge.store.run import Identity, identity_of, open_run
 from haloforge.tasks.problems import begun_with, choose_problems, prompts_digest
+from haloforge.tasks.task import Task
 from haloforge.tasks.visible import visible_warning
 from haloforge.train.objectives import Objective, contents_of
-from haloforge.train.plan import warmup_steps
 from haloforge.train.settings import NOT_LEARNED, TrainSettings
 
 # In a run's identity even at their defaults, as the first release had them.
@@ -45,6 +46,10 @@ class Opened(Rollouts):
     objective: Objective
     teacher: Teacher | None = None
 
+    @property
+    def schedule(self) -> CycleSchedule:
+        return schedule_of(self.rules)
+
     @classmethod
     def open(cls, session: Session, policy: Policy, output: Path, fresh: bool) -> Self:
         """Checks the inputs, and begins or resumes the run in `output`. Raises InputError if that
@@ -58,8 +63,7 @@ class Opened(Rollouts):
             session.report.say(f"raft: warning: {visible}")
         sampling, training = raft_sampling(settings), raft_training(settings)
         check_trainable(policy, training)
-        if chosen.problems_per_cycle:
-            warmup_steps(chosen.cycles, training)  # raises before anything is sampled
+        schedule_of(chosen).check(training)
         if sampling.stop_at_fence and sampling.max_tokens >= _LONG_COMPLETION:
             session.report.warn(
                 f"raft: warning: completions may have {sampling.max_tokens:,} tokens, but end at "
@@ -115,7 +119,7 @@ class Opened(Rollouts):
                 f"raft: {overlong:,} of {num_chosen:,} problems left out, as their prompts are too "
                 "long (raft.filter_overlong_prompts)"
             )
-        if exposed := sum(problem.judge == "program" for problem in problems):
+        if exposed := sum(Task(problem).judge.appends_tests for problem in problems):
             session.report.say(
                 f"raft: {exposed} problems have judge 'program', which runs a program in the same "
                 "process as its tests. The program can redefine their assertions, and so earn a "
@@ -136,7 +140,24 @@ class Opened(Rollouts):
         if objective.has_teacher and isinstance(teacher, Policy):
             objective.teacher = teacher
         elif teacher is not None or chosen.use_references:
-            writer = Teacher(session, teacher, problems, sampling, system, run_id, output)
+            writer = Teacher(
+                session,
+                model=teacher,
+                problems=problems,
+                sampling=sampling,
+                system=system,
+                run_id=run_id,
+                output=output,
+            )
         return cls(
-            session, chosen, problems, sampling, run_id, output, system, training, objective, writer
+            session=session,
+            rules=chosen,
+            problems=problems,
+            sampling=sampling,
+            run_id=run_id,
+            output=output,
+            system=system,
+            training=training,
+            objective=objective,
+            teacher=writer,
         )

@@ -89,7 +89,15 @@ class Rollouts:
         problems = [each for each in every if each.problem_id in chosen]
         # All of them, as an earlier plan may have begun others: each round says which it draws.
         draw = Draw(
-            policy, every, most, self.sampling, self.run_id, cycle, folder, title, budget=budget
+            policy=policy,
+            problems=every,
+            samples=most,
+            sampling=self.sampling,
+            run=self.run_id,
+            cycle=cycle,
+            folder=folder,
+            title=title,
+            budget=budget,
         )
         verify = self.session.settings.verify
         for number, each in enumerate(rounds(folder, problems, rules, verify), 1):

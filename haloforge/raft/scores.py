@@ -16,12 +16,19 @@ class Score(NamedTuple):
 
     @property
     def measure(self) -> str:
-        """pass@1, or compile_rate where no problem has tests."""
-        return "pass@1" if "pass@1" in self.result.measures else "compile_rate"
+        """pass@1, or nontrivial_rate if no problem has tests. Older results lack that rate."""
+        names = ("pass@1", "nontrivial_rate")
+        return next((name for name in names if name in self.result.measures), "compile_rate")
 
     @property
     def estimate(self) -> Estimate:
         return self.result.measures[self.measure]
+
+
+def comparable(scores: Sequence[Score]) -> list[Score]:
+    """The scores that have the last one's measure. The result of a deleted adapter is not scored
+    again, so it may have only an older one."""
+    return [score for score in scores if score.measure == scores[-1].measure]
 
 
 def fallen(scores: Sequence[Score]) -> dict[str, Estimate]:
@@ -33,6 +40,7 @@ def fallen(scores: Sequence[Score]) -> dict[str, Estimate]:
 def last_gain(scores: Sequence[Score]) -> Score:
     """The last score that was the best yet and surely better than the gain before it: the 95%
     interval of their difference, paired by problem, is above 0."""
+    scores = comparable(scores)
     best = gain = scores[0]
     for score in scores[1:]:
         if score.estimate.mean > best.estimate.mean:

@@ -1,7 +1,7 @@
 """Selection of the judged samples that the next policy is trained on."""
 
 from collections.abc import Iterator, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from functools import lru_cache
 from itertools import chain
 from pathlib import Path
@@ -86,6 +86,11 @@ class Selection:
         counts["share_kept"] = self.kept / max(1, self.samples)
         counts["pass_rate"] = int(self.solved.sum()) / max(1, int(self.judged.sum()))
         return counts
+
+    def as_empty(self) -> "Selection":
+        """The counts if all selected completions turn out to be empty."""
+        dropped = {**self.dropped, "empty": self.kept}
+        return replace(self, kept=0, kept_repairs=0, kept_outcomes={}, dropped=dropped)
 
     def require(self, wanted: int, may_skip: bool = False) -> None:
         """Raises InfraError if infrastructure errors may be why there are fewer than `wanted`

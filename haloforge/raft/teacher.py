@@ -9,20 +9,18 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-import ray
-
 from haloforge.client.answers import FILE, Answers
 from haloforge.model.policy import Policy
 from haloforge.rollout.settings import Sampling
-from haloforge.runtime.sampling import Draw, draw_and_judge, judge_again
-from haloforge.runtime.served import Server, Wanted, judge_and_commit
+from haloforge.runtime.committing import SampleStore
+from haloforge.runtime.sampling import Draw, draw_and_judge
+from haloforge.runtime.served import Server, Wanted
 from haloforge.runtime.session import Session
 from haloforge.schema import Problem, digest
 from haloforge.store.judged import is_solved, read_joined
 from haloforge.store.layout import TEACHER, RunFolder
 from haloforge.store.shards import archive_corrupt, lost_ids, sample_shards
-from haloforge.tasks.answered import reference_answer
-from haloforge.verify.problems import SharedProblems
+from haloforge.tasks.task import Task
 
 REFERENCE = "reference"
 """The writer of a sample that is a problem's reference."""
@@ -68,16 +66,19 @@ class Teacher:
                 self._read(folder)
         if self._rules.use_references:
             wanted = self._wanted(problems, cycle, self._rules.teacher_samples)
-            answers = ((each, reference_answer(each.problem)) for each in wanted)
-            if samples := [each.sample(text, REFERENCE) for each, text in answers if text]:
-                verify = self._session.settings.verify
-                judge_and_commit(self._session, samples, self._problems, folder, title, verify)
+            texts = ((each, Task(each.problem).reference_completion()) for each in wanted)
+            if samples := [each.sample(text, REFERENCE) for each, text in texts if text]:
+                self._store(folder, title).judge(samples)
                 self._read(folder)
         return [self._right[p.problem_id] for p in problems if p.problem_id in self._right]
 
     def _folder(self, cycle: int) -> Path:
         run = RunFolder(self._output)
         return (run.cycle(cycle).samples if cycle else run.path) / TEACHER
+
+    def _store(self, folder: Path, title: str) -> SampleStore:
+        verify = self._session.settings.verify
+        return SampleStore(self._session, folder, title, problems=self._problems, verify=verify)
 
     def _wanted(self, problems: Sequence[Problem], cycle: int, index: int) -> list[Wanted]:
         return [
@@ -89,15 +90,32 @@ class Teacher:
     def _ask(self, wanted: Sequence[Wanted], folder: Path, title: str) -> None:
         session, (_, cycle, _, index) = self._session, wanted[0]
         if isinstance(self.model, Policy):
-            problems, only = [*self._problems.values()], {w.problem.problem_id for w in wanted}
-            what = self.model, problems, 1, self._sampling, self._run, cycle, folder, title
-            draw_and_judge(session, Draw(*what, first=index, only=only))
+            draw = Draw(
+                policy=self.model,
+                problems=[*self._problems.values()],
+                samples=1,
+                sampling=self._sampling,
+                run=self._run,
+                cycle=cycle,
+                folder=folder,
+                title=title,
+                first=index,
+                only={each.problem.problem_id for each in wanted},
+            )
+            draw_and_judge(session, draw)
             return
         assert self.model is not None
         spent = sum(tokens for other, tokens in self._spent.items() if other != folder)
-        how = self._system, self._sampling
-        samples, counts = self.model.samples(session, wanted, *how, folder, title, spent)
-        judge_and_commit(session, samples, self._problems, folder, title, session.settings.verify)
+        samples, counts = self.model.samples(
+            session,
+            wanted,
+            system=self._system,
+            sampling=self._sampling,
+            folder=folder,
+            title=title,
+            spent=spent,
+        )
+        self._store(folder, title).judge(samples)
         if counts.capped:
             session.report.warn(f"{title}: warning: generate.max_tokens is used up")
         if counts.given_up:
@@ -109,11 +127,7 @@ class Teacher:
     def _judge_lost(self, title: str) -> None:
         """Judges the samples again whose verdict was an infrastructure error."""
         for folder in sorted(self._unjudged):
-            problems, verify = (
-                ray.put(SharedProblems(self._problems)),
-                self._session.settings.verify,
-            )
-            judge_again(self._session, folder, problems, title, verify)
+            self._store(folder, title).resume()
             self._read(folder)
 
     def _read(self, folder: Path) -> None:

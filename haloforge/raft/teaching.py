@@ -11,6 +11,7 @@ import pyarrow.parquet as pq
 
 from haloforge.errors import InputError
 from haloforge.model.policy import Policy, resolve_policy
+from haloforge.raft.schedule import schedule_of
 from haloforge.raft.select import Selection
 from haloforge.raft.teacher import Teacher
 from haloforge.raft.training_set import TRAINED_SCHEMA, with_all_columns, write_training_set
@@ -83,7 +84,16 @@ def compare_teacher(
     greedy, solved = sampling_of(session.settings.rollout, greedy=True), []
     for name, model in (("teacher", teacher), ("policy", policy)):
         folder, title = output / f"{TEACHER}_check" / name, f"raft: measuring the {name}"
-        draw = Draw(model, some, 1, greedy, digest(run_id, name), 0, folder, title)
+        draw = Draw(
+            policy=model,
+            problems=some,
+            samples=1,
+            sampling=greedy,
+            run=digest(run_id, name),
+            cycle=0,
+            folder=folder,
+            title=title,
+        )
         draw_and_judge(session, draw)
         solved.append(
             {
@@ -117,7 +127,7 @@ def taught(
         unsolved = unsolved[: rules.max_train_samples - selection.rows]
     rows = teacher.completions(unsolved, cycle)
     line = f"the teacher solves {len(rows)} of the {len(unsolved)} problems that the policy did not"
-    if unsolved and not rows and not rules.problems_per_cycle:
+    if unsolved and not rows and not schedule_of(rules).is_short:
         session.report.warn(f"raft cycle {cycle}: warning: {line}")
     else:
         session.report.detail(f"raft cycle {cycle}: {line}")

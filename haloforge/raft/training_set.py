@@ -8,6 +8,7 @@ followed.
 
 import os
 import shutil
+import sys
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass
@@ -21,12 +22,13 @@ import pyarrow.compute as pc
 import pyarrow.parquet as pq
 
 from haloforge.errors import InfraError
-from haloforge.files.jsonl import LazyRows
+from haloforge.files.jsonl import LazyRows, View
 from haloforge.schema import Problem
 from haloforge.store.layout import TRAINED, CycleFolder
 from haloforge.store.reader import is_spoilt, read_batches
-from haloforge.tasks.problems import answer_start
 from haloforge.tasks.repair import asked_again
+from haloforge.tasks.task import Task
+from haloforge.train.record import ConversationRow, Encoding, SampledRow
 
 if TYPE_CHECKING:
     from transformers import PreTrainedTokenizerBase
@@ -97,7 +99,25 @@ class TrainingSet(LazyRows[dict[str, Any]]):
         rows: int = self._file.metadata.num_rows
         return rows
 
+    def typed_rows(self) -> Sequence[ConversationRow | SampledRow]:
+        """The rows for the trainer."""
+        return View(self, self._typed_row)
+
+    def has_loss(self, thoughts: bool) -> bool:
+        """Whether any row has a token to train on. Reasoning counts only with `thoughts`."""
+        assert self._tokenizer is not None
+        encoding = Encoding(self._tokenizer, max_length=sys.maxsize, thoughts=thoughts)
+        try:
+            return any(row.record(encoding) for row in self.typed_rows())
+        except ValueError:  # the trainer reports it, with the row
+            return True
+
     def row(self, index: int) -> dict[str, Any]:
+        """The fields of a typed row, with `batch` and `last_only` only if they are set."""
+        unset = (("batch", None), ("last_only", False))
+        return dict(field for field in vars(self._typed_row(index)).items() if field not in unset)
+
+    def _typed_row(self, index: int) -> ConversationRow | SampledRow:
         # All groups but the last are as large as the first.
         group, place = divmod(index, self._file.metadata.row_group(0).num_rows)
         if group != self._group:
@@ -109,24 +129,27 @@ class TrainingSet(LazyRows[dict[str, Any]]):
             problem = asked_again(problem, row["answer"], row["feedback"])
         turns = problem.turns(self._system)
         weight = 1.0 if row["weight"] is None else row["weight"]
-        batch = {"batch": self._batches[row["problem_id"]]} if self._batches else {}
-        start = answer_start(problem, self._tokenizer)
+        batch = self._batches.get(row["problem_id"])
+        start = Task(problem).prompt.completion_start(self._tokenizer)
         if row["token_ids"] is None:
-            answer = {"role": "assistant", "content": row["completion"].strip()}
-            only = {} if row["feedback"] is None else {"last_only": True}  # not the failed answer
-            fields = {"messages": [*turns, answer], "answer_start": start, "weight": weight}
-            return fields | only | batch
-        return {
-            "messages": turns,
-            "prefix": problem.prefix,
-            "answer_start": start,
-            "prompt_ids": row["prompt_ids"],
-            "token_ids": row["token_ids"],
-            "logprobs": row["logprobs"],
-            "end_of_turn": self._end_of_turn,
-            "weight": weight,
-            **batch,
-        }
+            return ConversationRow(
+                messages=[*turns, {"role": "assistant", "content": row["completion"].strip()}],
+                answer_start=start,
+                last_only=row["feedback"] is not None,  # not the completion that it repairs
+                weight=weight,
+                batch=batch,
+            )
+        return SampledRow(
+            token_ids=row["token_ids"],
+            prompt_ids=row["prompt_ids"],
+            logprobs=row["logprobs"],
+            messages=turns,
+            prefix=problem.prefix,
+            answer_start=start,
+            end_of_turn=self._end_of_turn,
+            weight=weight,
+            batch=batch,
+        )
 
 
 def with_all_columns(rows: pa.Table) -> pa.Table:

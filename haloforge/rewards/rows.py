@@ -11,6 +11,7 @@ from haloforge.schema import UNSCORED, Problem, Verdict
 from haloforge.store.judged import RIGHT, is_solved
 from haloforge.tasks.forms.cases import COLUMNS, judge_fields
 from haloforge.tasks.samples import JUDGED
+from haloforge.tasks.task import Task
 from haloforge.verify.extract import Wanted, extract
 from haloforge.verify.statements import names_of
 
@@ -60,7 +61,7 @@ def problem_in(row: Mapping[str, Any]) -> Problem:
         fields |= _tests_in(filled)
     entry_point = fields.pop("entry_point", None)
     problem = problem_of(fields, entry_point)
-    if problem.judge == "compile" and "judge" not in fields:
+    if not problem.has_tests and "judge" not in fields:
         warn_once(
             "a row has no tests, so its reward says only whether the program compiles; tests are "
             f"read from 'tests', 'test_code', 'test_cases', {', '.join(map(repr, TEST_COLUMNS))}"
@@ -123,7 +124,7 @@ def _as_written(problem: Problem, completion: str) -> Problem:
     """`problem` with its entry point as the completion defines it: a function, or a method of
     `class Solution`. The data sets' own judges accept both."""
     name = (problem.entry_point or "").removeprefix("Solution().")
-    if problem.judge != "function" or not name.isidentifier():
+    if not Task(problem).judge.calls_entry_point or not name.isidentifier():
         return problem
     answer = extract(completion, "python", Wanted(frozenset({"Solution", name})))
     code = answer.code if answer else ""

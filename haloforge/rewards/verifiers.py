@@ -13,6 +13,7 @@ from haloforge.rewards import reward_of
 from haloforge.rewards.rows import judge
 from haloforge.schema import Problem
 from haloforge.tasks.problems import read_problems
+from haloforge.tasks.task import Task
 
 __all__ = ["CodeTaskset"]
 
@@ -50,7 +51,7 @@ class CodeTaskset(vf.Taskset[CodeTask, CodeConfig]):
         for problem in read_problems(self.config.problems, self.config.language):
             turns = [*problem.turns()]
             system = turns.pop(0)["content"] if turns[0]["role"] == "system" else None
-            if problem.prefix is not None or len(turns) != 1:
+            if not Task(problem).prompt.is_chat or len(turns) != 1:
                 raise InputError(f"problem '{problem.problem_id}': expected a single question")
             data = CodeData(
                 name=problem.problem_id,

@@ -11,7 +11,7 @@ from typing import Any
 
 from haloforge.api import JudgeSettings
 from haloforge.rewards import reward_of
-from haloforge.rewards.rows import Judged, judge, problem_in
+from haloforge.rewards.rows import Judged, judge, problem_in, warn_once
 from haloforge.schema import Outcome
 from haloforge.tasks.forms.verl import PRELUDE
 
@@ -66,7 +66,7 @@ def pass_score(
 ) -> Score:
     """1 if the completion passes its tests, and otherwise 0. `ground_truth` has the tests, as in
     verl's `prime_code` or in any form of `tests`; `extra_info` may have a `language` other than
-    Python. Raises InfraError if the completion could not be judged."""
+    Python. A `problem_error` gets 0 and a warning. Raises InfraError if the verifier fails."""
     judged = _judged(solution_str, ground_truth, extra_info, settings)
     return Score(score=float(judged.solved), acc=float(judged.verdict.outcome is Outcome.PASSED))
 
@@ -90,8 +90,12 @@ def _judged(
 ) -> Judged:
     problem = problem_in({"tests": tests, "language": (info or {}).get("language") or "python"})
     as_verl: dict[str, Any] = {"comparison": "float"} if problem.tests else {}
-    if problem.language == "python" and problem.judge != "compile":
+    if problem.language == "python" and problem.has_tests:
         as_verl["prelude"] = PRELUDE
     [judged] = judge([completion], [problem.model_copy(update=as_verl)], settings)
-    reward_of(judged.verdict)  # verl has no value for a completion that was not judged
+    if judged.verdict.outcome is Outcome.PROBLEM_ERROR:
+        # verl cannot skip a sample, and a completion can cause this, so it must not end the run.
+        warn_once(f"a completion gets 0, because {judged.verdict.diagnostics:.200}")
+    else:
+        reward_of(judged.verdict)  # raises for an infrastructure error
     return judged

@@ -25,6 +25,7 @@ from haloforge.model.policy import Policy
 from haloforge.placement import Cluster, Fleet, Part, Placement, fleet, place_replicas
 from haloforge.plan.nodes import Node, assign_nodes, cluster_of, placed, seat
 from haloforge.ray_internals import state
+from haloforge.rollout.settings import RolloutSettings
 from haloforge.runtime.each_node import NodeInfo, alive_nodes
 from haloforge.runtime.versions import check_torch_builds, check_versions
 
@@ -186,13 +187,20 @@ class Nodes:
             lambda _: [],  # `placement` has asked for them
         )
 
-    def check_memory(self, placement: Placement, policy: Policy, parts: Sequence[Part]) -> None:
+    def check_memory(
+        self,
+        placement: Placement,
+        policy: Policy,
+        parts: Sequence[Part],
+        rollout: RolloutSettings | None = None,
+    ) -> None:
         """Raises ResourceError, with the numbers, where one of the `parts` of `policy` does not fit
-        the memory of the nodes."""
+        the memory of the nodes. Engines start with `rollout`, if it is given."""
         # Imports torch, which verifiers do without.
         from haloforge.runtime.memory import check_memory
 
-        check_memory(self._measured(placement), placement, policy, self._settings, parts)
+        settings = self._settings.model_copy(update={"rollout": rollout} if rollout else {})
+        check_memory(self._measured(placement), placement, policy, settings, parts)
 
     def trainers_persist(self, placement: Placement, policy: Policy) -> bool:
         """Whether the trainers of `policy` should stay up between long cycles."""

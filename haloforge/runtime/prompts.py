@@ -9,8 +9,8 @@ from haloforge.rollout.engine import Prompt
 from haloforge.rollout.settings import Sampling
 from haloforge.runtime.session import Session
 from haloforge.schema import Problem
-from haloforge.tasks.chat import begun_answer, encode_prefix, opened_reasoning, render_prompt
-from haloforge.tasks.problems import answer_start
+from haloforge.tasks.chat import opened_reasoning
+from haloforge.tasks.task import Task
 
 _MANY = 5000  # prompts, which take some seconds
 
@@ -22,16 +22,15 @@ def encode_prompts(
     tokenizer = session.tokenizer(policy.base)
     system = policy.system_prompt(session.settings.system)
     reasoning = opened_reasoning(tokenizer)
-    for problem in problems:
-        start = answer_start(problem, tokenizer)
-        if problem.prefix is None:
-            render = begun_answer if problem.extraction == "evalplus" else render_prompt
-            ids = render(tokenizer, problem.turns(system), start)
-            opened = "" if start.strip() else reasoning
-            yield Prompt(ids, start, tuple(problem.stop) or None, opened)
-        else:
-            ids = encode_prefix(tokenizer, problem.prefix)
-            yield Prompt(ids, start, tuple(problem.stop), may_reason=False)
+    for task in map(Task, problems):
+        start, is_chat = task.prompt.completion_start(tokenizer), task.prompt.is_chat
+        yield Prompt(
+            token_ids=task.prompt.token_ids(tokenizer, system),
+            answer_start=start,
+            stop=task.stop,
+            reasoning=reasoning if is_chat and not start.strip() else "",
+            may_reason=is_chat,
+        )
 
 
 def prompt_lengths(session: Session, policy: Policy, problems: Sequence[Problem]) -> dict[str, int]:

@@ -11,6 +11,7 @@ from haloforge.rollout.pool import call
 from haloforge.runtime.each_node import alive_nodes
 from haloforge.runtime.session import Session
 from haloforge.schema import Outcome, Problem
+from haloforge.tasks.task import Task
 from haloforge.verify.references import reference_samples
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.sql.databases import is_script
@@ -18,7 +19,6 @@ from haloforge.verify.verifier import Verifier
 
 REFERENCES = 16
 """How many references are judged first. Any other that fails gives `problem_error` later."""
-_WITH_FILES = ("project", "sql")
 
 
 def check_judges(session: Session, problems: Sequence[Problem]) -> None:
@@ -30,7 +30,7 @@ def check_judges(session: Session, problems: Sequence[Problem]) -> None:
     if settings.own() or not (kinds or from_files or settings.environment or settings.languages):
         return
     _ = session.fleet  # waits for nodes that may still come
-    solved = [each for each in problems if each.judge in _WITH_FILES and each.reference]
+    solved = [each for each in problems if Task(each).judge.has_files and each.reference]
     by_id = {each.problem_id: each for each in (*one_of_each_kind(solved), *solved[:REFERENCES])}
     references = [*by_id.values()][:REFERENCES]
     session.report.detail("checking the verifiers' toolchains, libraries and references ...")
@@ -49,7 +49,7 @@ def one_of_each_kind(problems: Iterable[Problem]) -> list[Problem]:
     """One problem for each project, database file, environment and test runner."""
     kinds: dict[tuple[object, ...], Problem] = {}
     for each in problems:
-        if each.judge in _WITH_FILES or each.environment:
+        if Task(each).judge.has_files or each.environment:
             file = each.database if each.database and not is_script(each.database) else None
             kinds.setdefault((each.project, file, each.environment, *each.test_command[:1]), each)
     return [*kinds.values()]

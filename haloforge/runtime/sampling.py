@@ -2,15 +2,13 @@
 
 import threading
 import time
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import compress
 from pathlib import Path
 from typing import Any, Self
-
-import ray
 
 from haloforge.files.jsonl import View
 from haloforge.groups import JudgedTables
@@ -23,33 +21,28 @@ from haloforge.rollout.pool import EnginePool
 from haloforge.rollout.settings import Sampling
 from haloforge.rollout.stage import Done, RepairRequests, Requests, pass_requests
 from haloforge.runtime import judging
+from haloforge.runtime.committing import COUNTED, SampleStore
 from haloforge.runtime.coordinators import Pass
-from haloforge.runtime.judging import Tally, counted, in_passes, judge_each
+from haloforge.runtime.judging import counted, in_passes
 from haloforge.runtime.prompts import encode_prompts, require_context
 from haloforge.runtime.recovery import require_nodes, surviving_node_loss
 from haloforge.runtime.session import Session
-from haloforge.schema import Outcome, Problem, Repair
+from haloforge.schema import Problem, Repair
 from haloforge.store.layout import ENGINE_RESTARTS, EVAL
 from haloforge.store.repairs import later_attempts
 from haloforge.store.run import write_atomic
 from haloforge.store.shards import (
-    ShardWriter,
-    archive_corrupt,
     committed_keys,
     compact,
     generated_tokens,
-    lost_ids,
-    read_judged,
     stored_restarts,
     working_seconds,
 )
 from haloforge.tasks.problems import UNTESTED
 from haloforge.tasks.repair import asked_again
-from haloforge.verify.problems import SharedProblems
 from haloforge.verify.settings import VerifySettings
 
 _CHECK_S = 30.0
-_COUNTED = ["sample_id", "problem_id", "index", "num_tokens"]
 _SAMPLES_OF_VERIFIER = 64  # for fewer its start would take longer than it helps
 
 
@@ -95,94 +88,114 @@ def draw_and_judge(session: Session, draw: Draw) -> bool:
     return surviving_node_loss(session, partial(_draw_and_judge, session, draw))
 
 
+def store_of(session: Session, draw: Draw, verify: VerifySettings) -> SampleStore:
+    """The store for the samples of `draw`."""
+    return SampleStore(
+        session,
+        folder=draw.folder,
+        title=draw.title,
+        problems={problem.problem_id: problem for problem in draw.problems},
+        verify=verify.model_copy(update={"raw": True} if draw.raw else {}),
+    )
+
+
 def _draw_and_judge(session: Session, draw: Draw) -> bool:
-    folder, title, problems, repairs = draw.folder, draw.title, draw.problems, draw.repairs
-    by_id = {problem.problem_id: problem for problem in problems}
-    verify = session.settings.verify.model_copy(update={"raw": True} if draw.raw else {})
-    tested = any(verify.tests(problem) for problem in problems)
-    if not tested:
-        session.report.detail(f"{title}: {UNTESTED}")
-    for manifest in archive_corrupt(folder):
-        session.report.say(f"{title}: {manifest} cannot be read; its samples are regenerated")
-    if lost := lost_ids(folder):
-        rows = (row.sample for row in read_judged(folder))
-        theirs = {row["problem_id"] for row in rows if row["sample_id"] in lost}
-        needed = SharedProblems({name: by_id[name] for name in by_id.keys() & theirs})
-        judge_again(session, folder, ray.put(needed), title, verify)
-    names = [name for name in by_id if draw.only is None or name in draw.only]
+    store = store_of(session, draw, session.settings.verify)
+    if not store.has_tests:
+        session.report.detail(f"{draw.title}: {UNTESTED}")
+    store.resume()
+    names = [name for name in store.problems if draw.only is None or name in draw.only]
     requests = Requests(draw.run, draw.cycle, names, draw.samples, first=draw.first)
-    if repairs:
-        keys = [(repair.problem_id, repair.index, repair.parent) for repair in repairs]
+    if draw.repairs:
+        keys = [(repair.problem_id, repair.index, repair.parent) for repair in draw.repairs]
         requests = RepairRequests(draw.run, draw.cycle, (), 1, repairs=keys)
-    spent = folder.parent if repairs else folder  # of the first answers, in which all attempts are
     done = Done(requests)
-    for problem_id, index in committed_keys(folder):
+    for problem_id, index in committed_keys(draw.folder):
         done.add(problem_id, index)
-    if done.count == len(requests) or left_of(draw.budget, spent).used_up:
+    if done.count == len(requests) or _budget_left(draw).used_up:
         how_many, why = "all", ""
         if done.count < len(requests):
             how_many, why = f"{done.count} of", ", and the budget is used up"
-        session.report.detail(f"{title}: {how_many} {len(requests)} samples already exist{why}")
+        line = f"{how_many} {len(requests)} samples already exist{why}"
+        session.report.detail(f"{draw.title}: {line}")
         session.report.reused()
-        compact(folder)  # an earlier attempt may have been killed before it
-        return done.count < len(requests)
+    else:
+        prompts: Sequence[Prompt]
+        if draw.repairs:  # each has a prompt of its own, so they are not all made at once
+            prompts = View(draw.repairs, partial(_repair_prompt, store, draw))
+        else:
+            prompts = _prompts(session, draw, [store.problems[name] for name in names])
+        _sample_missing(store, draw, replace(requests, prompts=prompts), done)
+    compact(draw.folder)
+    return done.count < len(requests)
 
-    def repair_prompt(number: int) -> Prompt:  # not all at once, as each is another
-        repair = repairs[number]
-        problem = asked_again(by_id[repair.problem_id], repair.answer, repair.feedback)
-        return _prompts(session, draw, [problem])[0]
 
-    asked = [by_id[name] for name in names]
-    prompts = View(repairs, repair_prompt) if repairs else _prompts(session, draw, asked)
-    requests = replace(requests, prompts=prompts)
-    _ = session.fleet  # raises where no node may verify, before engines start
+def _sample_missing(store: SampleStore, draw: Draw, requests: Requests, done: Done) -> None:
+    session, title, verify = store.session, draw.title, store.verify
+    pool = _engines(session, draw, num_samples=len(requests) - done.count)
+    budget = _budget_left(draw)
+
+    def num_left() -> int:
+        return 0 if budget.used_up else len(requests) - done.count
+
+    def one_pass() -> JudgedTables:
+        # After a loss, the remaining engines are still busy with the last pass's requests.
+        require_nodes(session.placement.engine_nodes, title)
+        most = pass_requests(pool)
+        fleet, custom, persistent = session.fleet, verify.own(), None
+        if session.verifier_pool and session.verifier_pool.settings == verify:
+            persistent = session.verifier_pool.verifiers(fleet, custom)
+            fleet = replace(fleet, min_actors=len(persistent.actors))
+        return Pass(
+            title=title,
+            numbers=done.left(most if draw.repairs else max(judging.PASS_ROWS, most)),
+            requests=requests,
+            pool=pool,
+            sampling=draw.sampling,
+            budget=budget,
+            problems=store.problems,
+            verify=verify,
+            fleet=fleet,
+            own=custom,
+            staying=persistent,
+        ).judged(counted(session, fleet))
+
+    with (
+        _EngineWatch(session, pool, draw.folder, title) as engines,
+        store.committing(len(requests), done.count) as committer,
+    ):
+        # Not in a variable: an error would keep what Ray Data has open until Ray is gone.
+        for samples, verdicts in in_passes(session, title, num_left, one_pass):
+            rows = samples.select(COUNTED).to_pylist()
+            is_new = [done.add(row["problem_id"], row["index"]) for row in rows]
+            committer.add_tables(samples.filter(is_new), verdicts.filter(is_new))
+            budget.tokens -= sum(row["num_tokens"] for row in compress(rows, is_new))
+            committer.stage.note = engines.note
+
+
+def _engines(session: Session, draw: Draw, num_samples: int) -> EnginePool:
+    """The engines with the policy loaded and checked. Asks for enough verifiers to keep up."""
+    _ = session.fleet  # raises if no node may verify, before engines start
     pool = session.engines(draw.policy)
     checked = session.settings.rollout.check_policy and draw.policy.probe is not None
-    if checked and not (draw.first or repairs) and (check := pool.policy_check()):
-        session.report.detail(f"{title}: policy check: {check}")
-        store_check(folder, check)
-    wanted = (len(requests) - done.count) // _SAMPLES_OF_VERIFIER
+    if checked and not (draw.first or draw.repairs) and (check := pool.policy_check()):
+        session.report.detail(f"{draw.title}: policy check: {check}")
+        store_check(draw.folder, check)
+    wanted = num_samples // _SAMPLES_OF_VERIFIER
     if wanted > 1 and session.placement.gpus_per_engine:  # Ray would add a third at a time
         session.verifiers = max(session.verifiers, min(wanted, session.fleet.max_actors))
-    with (
-        ShardWriter(folder) as shards,
-        _EngineWatch(session, pool, folder, title) as engines,
-        session.report.stage(title, len(requests), "samples") as stage,
-    ):
-        if done.count:
-            stage.already(done.count)
-        tally, left = Tally(session, stage, tested), left_of(draw.budget, spent)
+    return pool
 
-        def sampled_and_judged() -> JudgedTables:
-            # After a loss, the remaining engines are still busy with the last pass's requests.
-            require_nodes(session.placement.engine_nodes, title)
-            most = pass_requests(pool)  # each repair has a prompt of its own, which is made here
-            numbers = done.left(most if repairs else max(judging.PASS_ROWS, most))
-            fleet, own, staying = session.fleet, verify.own(), None
-            if session.verifier_pool and session.verifier_pool.settings == verify:
-                staying = session.verifier_pool.verifiers(fleet, own)
-                fleet = replace(fleet, min_actors=len(staying.actors))
-            asked = title, numbers, requests, pool, draw.sampling, left, by_id, verify, fleet
-            return Pass(*asked, own, staying).judged(counted(session, fleet))
 
-        # Not in a variable: an error would keep what Ray Data has open until Ray is gone.
-        for samples, verdicts in in_passes(
-            session,
-            title,
-            lambda: 0 if left.used_up else len(requests) - done.count,
-            sampled_and_judged,
-        ):
-            # Answers and tokens stay in their tables: this process sees all samples of a run.
-            few = samples.select(_COUNTED).to_pylist()
-            new = [done.add(row["problem_id"], row["index"]) for row in few]
-            shards.add_tables(samples.filter(new), verdicts.filter(new))
-            for row, verdict in compress(zip(few, verdicts.to_pylist(), strict=True), new):
-                left.tokens -= row["num_tokens"]
-                session.observer.judged(row, verdict)
-                tally.add(row, verdict)
-            stage.note = engines.note
-    compact(folder)
-    return done.count < len(requests)
+def _repair_prompt(store: SampleStore, draw: Draw, number: int) -> Prompt:
+    repair = draw.repairs[number]
+    problem = asked_again(store.problems[repair.problem_id], repair.answer, repair.feedback)
+    return _prompts(store.session, draw, [problem])[0]
+
+
+def _budget_left(draw: Draw) -> Budget:
+    """Repairs share the budget of the first attempt, whose folder contains theirs."""
+    return left_of(draw.budget, draw.folder.parent if draw.repairs else draw.folder)
 
 
 def left_of(budget: str | None, folder: Path) -> Budget:
@@ -239,37 +252,6 @@ class _EngineWatch:
             self.note = f"engines restarted: {total}"
             self._report.failed(died)
             write_atomic(self._folder / ENGINE_RESTARTS, str(total))
-
-
-def judge_again(
-    session: Session,
-    folder: Path,
-    problems: "ray.ObjectRef[Any]",
-    title: str,
-    verify: VerifySettings,
-) -> None:
-    """Judges the samples in `folder` again whose verdict is an infrastructure error, and replaces
-    that. Those that fail again wait for the next time. `problems` refers to a dict of problems by
-    id. Raises what `judge_each` does."""
-    ids = lost_ids(folder)
-    if not ids:
-        return
-    with (
-        ShardWriter(folder) as shards,
-        session.report.stage(f"{title}: lost before", len(ids), "samples") as stage,
-    ):
-        rows = partial(_stored, folder.resolve(), frozenset(ids))
-        for row, verdict in judge_each(session, title, verify, problems, rows, len(ids)):
-            shards.add(row, verdict)
-            session.observer.judged(row, verdict)
-            if verdict["outcome"] == Outcome.INFRA_ERROR:
-                session.report.failed(verdict["diagnostics"], row["sample_id"])
-            stage.advance()
-
-
-def _stored(folder: Path, ids: frozenset[str]) -> Iterator[dict[str, Any]]:
-    """The committed samples of these `ids`."""
-    return (row.sample for row in read_judged(folder) if row.sample["sample_id"] in ids)
 
 
 def _prompts(session: Session, draw: Draw, problems: Sequence[Problem]) -> list[Prompt]:

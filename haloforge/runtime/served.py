@@ -2,11 +2,8 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from functools import partial
 from pathlib import Path
 from typing import NamedTuple
-
-import ray
 
 from haloforge.client.answers import CUT_OFF, Answer, Answers
 from haloforge.client.asking import RequestCounts, ask
@@ -14,13 +11,11 @@ from haloforge.client.backends import Backend, find_backend
 from haloforge.config.generate import GenerateSettings
 from haloforge.rollout.engine import end_of_block
 from haloforge.rollout.settings import Sampling
-from haloforge.runtime.judging import StoredRows, Tally, judge_each
+from haloforge.runtime.committing import SampleStore
 from haloforge.runtime.session import Session
-from haloforge.schema import Message, Problem, Sample, digest, sample_id
+from haloforge.schema import Problem, Sample, digest, sample_id
 from haloforge.store.remote import saved
-from haloforge.store.shards import ShardWriter, committed_ids
-from haloforge.tasks.problems import answer_start
-from haloforge.verify.problems import SharedProblems
+from haloforge.tasks.task import Task
 from haloforge.verify.settings import VerifySettings
 
 
@@ -89,7 +84,10 @@ class Server:
         folder.mkdir(parents=True, exist_ok=True)
         with Answers(folder) as log:
             if missing := [each for each in wanted if each.sample_id not in log]:
-                requests = ((each.sample_id, _messages(each.problem, system)) for each in missing)
+                requests = (
+                    (each.sample_id, Task(each.problem).prompt.served_turns(system))
+                    for each in missing
+                )
                 try:
                     with session.report.stage(title, len(missing), "requests") as stage:
                         counts = ask(self.backend, settings, requests, log, stage)
@@ -99,9 +97,9 @@ class Server:
             return [self._sample(each, answer, sampling) for each, answer in answers], counts
 
     def _sample(self, wanted: Wanted, answer: Answer, sampling: Sampling) -> Sample:
-        text, stops = answer.text, wanted.problem.stop
-        ends = [at for stop in stops if (at := text.find(stop)) >= 0]
-        if sampling.stop_at_fence and not stops and (end := end_of_block(text, "")):
+        text, stops = answer.text, Task(wanted.problem).stop
+        ends = [at for stop in stops or () if (at := text.find(stop)) >= 0]
+        if sampling.stop_at_fence and stops is None and (end := end_of_block(text, "")):
             ends = [end]
         finish = CUT_OFF if answer.finish == CUT_OFF and not ends else "stop"
         return wanted.sample(
@@ -119,16 +117,6 @@ class Server:
         return Server(backend, self.settings.model_copy(update=own))
 
 
-def _messages(problem: Problem, system: str | None) -> list[Message]:
-    """A chat server cannot continue an answer, so the user's turn shows the starter code."""
-    *before, last = problem.turns(system)
-    start = answer_start(problem).strip() if problem.answer_start is None else ""
-    if start and start not in last["content"]:
-        closed = "\n```" if start.count("```") % 2 else ""
-        last = {**last, "content": f"{last['content']}\n\nBegin your answer with:\n{start}{closed}"}
-    return [*before, last]
-
-
 def judge_and_commit(
     session: Session,
     samples: Sequence[Sample],
@@ -137,19 +125,6 @@ def judge_and_commit(
     title: str,
     verify: VerifySettings,
 ) -> None:
-    """Judges the `samples` that are not in `folder` yet, and commits them there. Raises what
-    `judge_each` raises."""
-    done = committed_ids(folder)
-    rows = {each.sample_id: each.model_dump() for each in samples if each.sample_id not in done}
-    if not rows:
-        return
-    needed = {name: problems[name] for name in {row["problem_id"] for row in rows.values()}}
-    shared = ray.put(SharedProblems(needed))
-    read: StoredRows = partial(list, [*rows.values()])
-    with ShardWriter(folder) as shards, session.report.stage(title, len(rows), "samples") as stage:
-        tally = Tally(session, stage, any(map(verify.tests, needed.values())))
-        for judged, verdict in judge_each(session, title, verify, shared, read, len(rows)):
-            row = rows[judged["sample_id"]]
-            shards.add(row, verdict)
-            session.observer.judged(row, verdict)
-            tally.add(row, verdict)
+    """`SampleStore.judge` as a function."""
+    store = SampleStore(session, folder, title, problems={**problems}, verify=verify)
+    store.judge(samples)

@@ -363,6 +363,8 @@ class Session:
         self.check_memory(policy, "engines")
         if reason:
             self.report.say(f"engines: {reason}")
+        if rollout.dtype != self.settings.rollout.dtype and self.settings.ray.check_memory:
+            self._nodes.check_memory(place, policy, ["engines"], rollout)
         self.report.say(f"engines: starting {place.engines} on {base.name} (up to two minutes) ...")
         self._lora_rank = max(self.settings.train.lora.rank, policy.lora_rank, self.expected_rank)
         stop_ids = end_of_turn_ids(self.tokenizer(base))

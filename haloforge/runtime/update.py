@@ -30,6 +30,7 @@ from haloforge.train.metrics import StepMetrics
 from haloforge.train.moments import Moments
 from haloforge.train.objectives import RAFT, Objective
 from haloforge.train.plan import StepPlan
+from haloforge.train.record import ConversationRow, TrainingRow
 from haloforge.train.settings import ROWS_OF_GPU, TrainSettings
 from haloforge.train.trainer import RUN_ID, TrainResult, train
 
@@ -40,7 +41,7 @@ _CHECK_NODES_S = 2.0
 def update_policy(
     session: Session,
     policy: Policy,
-    rows: Sequence[Sequence[Message] | dict[str, Any]],
+    rows: Sequence[Sequence[Message] | TrainingRow | dict[str, Any]],
     target: Path,
     settings: TrainSettings,
     stage: str,
@@ -72,11 +73,14 @@ def update_policy(
 
     def start(**placed: Any) -> TrainResult:
         return train(
-            (row if isinstance(row, dict) else {"messages": list(row)} for row in rows),
+            (
+                row if isinstance(row, TrainingRow | dict) else ConversationRow([*row])
+                for row in rows
+            ),
             base_path=policy.base.path,
             adapter_path=policy.adapter,
             output=work,
-            validation=View(validation, lambda index: {"messages": list(validation[index])}),
+            validation=View(validation, lambda index: ConversationRow([*validation[index]])),
             places=places_of(policy, *([sampler] if sampler else [])),
             objective=objective,
             sampler=(sampler.base.path, sampler.adapter) if sampler else None,

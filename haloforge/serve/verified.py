@@ -10,6 +10,7 @@ from haloforge.errors import InputError, ResourceError
 from haloforge.schema import PROJECT_FIELDS, Outcome, digest
 from haloforge.serve.replica import RefusedError, stay_on_loopback
 from haloforge.tasks.problems import parse_problem
+from haloforge.verify.kinds import judge_named
 from haloforge.verify.limits import run_limits
 from haloforge.verify.own_sources import OwnSource
 from haloforge.verify.settings import VerifySettings
@@ -42,7 +43,7 @@ class Judge:
         settings = self._verifier.settings
         try:
             # These would name files of the server, or take more than its limits allow for.
-            if tests.keys() & _NOT_SERVED or tests.get("judge") == "project":
+            if tests.keys() & _NOT_SERVED or judge_named(tests.get("judge")).has_files:
                 raise InputError(f"{FIELD}: a project, a database or an environment is not served")
             # An id of its own: a verifier remembers which problems have broken tests.
             name = digest(json.dumps(tests, sort_keys=True))

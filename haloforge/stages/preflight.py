@@ -20,6 +20,7 @@ from haloforge.tasks.notes import say_once
 from haloforge.tasks.problems import begun_with, choose_problems
 from haloforge.tasks.sft import read_sft
 from haloforge.tasks.suites import PREFIX, suite_named
+from haloforge.tasks.task import Task
 
 
 def check_sft(settings: Settings) -> None:
@@ -45,7 +46,7 @@ def check_raft(settings: Settings) -> int:
     if settings.raft.use_references and not any(map(reference_answer, problems)):
         raise InputError(f"raft.use_references: no problem in {settings.raft.prompts} has one")
     for problem in problems:
-        if problem.prefix is not None:
+        if not Task(problem).prompt.is_chat:
             raise InputError(
                 f"problem '{problem.problem_id}': RAFT trains on conversations, give 'prompt' or "
                 "'messages' and no 'prefix'"

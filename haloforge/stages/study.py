@@ -14,7 +14,12 @@ from haloforge.benchmark.summary import Estimates, paired_name, pairs
 from haloforge.config import Settings
 from haloforge.errors import HaloforgeError, InputError
 from haloforge.files.jsonl import write_lines
-from haloforge.runtime.default_model import FORMER_GPU_DEFAULT, began_with_former_default
+from haloforge.model.bases import BUNDLED
+from haloforge.runtime.default_model import (
+    FORMER_GPU_DEFAULT,
+    began_with_former_default,
+    policy_of_run,
+)
 from haloforge.schema import Problem, digest
 from haloforge.stages.pipeline import SUMMARY, pipeline
 from haloforge.store.outputs import Outputs, archive, is_free, never
@@ -80,10 +85,12 @@ def pool(records: Sequence[Mapping[str, Any]], resamples: int) -> Study:
     """Averages each problem's values over the seeds, and then estimates intervals over problems.
 
     So the intervals cover the choice of problems, not of seeds. Problems whose tests are at fault
-    for any seed are left out. Raises InputError if the seeds have different problems.
+    for any seed are left out. Raises InputError if the seeds have different problems or bases.
     """
     if len({frozenset(record["problems"]) for record in records}) > 1:
         raise InputError("the seeds were measured on different problems")
+    if len({record.get("base_digest") for record in records} - {None}) > 1:
+        raise InputError("the seeds were made with different weights of the base model")
     faults = {problem for record in records for problem in record.get("at_fault", [])}
     groups: dict[str, str] = {
         name: row["group"] for name, row in records[0]["problems"].items() if name not in faults
@@ -131,6 +138,7 @@ def _record(settings: Settings, results: Mapping[str, Result]) -> dict[str, Any]
     return {
         "seed": settings.seed,
         "settings_digest": _settings_digest(settings),
+        "base_digest": next(iter(results.values())).base_digest,
         **{name: summary[name] for name in summary if name not in ("seeds", "problems")},
         "problems": {
             problem: {
@@ -198,7 +206,20 @@ def _read(path: Path, settings: Settings) -> dict[str, Any]:
             f"{path} was made with other settings or problems; move it away to measure again, or "
             "name another --results"
         )
+    if (base := record.get("base_digest")) and _base_digest(settings) not in (None, base):
+        raise InputError(
+            f"{path} was made with other weights than {settings.model} has; name another --results"
+        )
     return record
+
+
+def _base_digest(settings: Settings) -> str | None:
+    """The digest of the base that this seed uses. It is None if only the hub or the cluster can
+    tell, so `pool` also compares the seeds with each other."""
+    name = settings.model
+    if name is None or not (name == BUNDLED or Path(name).is_dir()):
+        return None
+    return policy_of_run(name, run_folder(settings.output)).base.digest
 
 
 def _is_of_release(made_with: str, settings: Settings) -> bool:

@@ -1,14 +1,13 @@
 """Conversations that end with an answer: those in rows, and those made from references."""
 
 from collections.abc import Iterable
-from textwrap import dedent
 from typing import Any
 
 from haloforge.errors import InputError
 from haloforge.schema import Message, Problem
 from haloforge.tasks.asking import in_language
 from haloforge.tasks.conversations import TOOL, all_turns, read_turns
-from haloforge.verify.answer_files import fenced
+from haloforge.tasks.task import Task
 
 
 class NoAnswerError(InputError):
@@ -44,24 +43,13 @@ def reference_conversations(problems: Iterable[Problem], language: str) -> list[
     return [
         [
             *in_language(problem, language).turns(),
-            {"role": "assistant", "content": _as_answer(reference, problem, language)},
+            {"role": "assistant", "content": completion},
         ]
         for problem in problems
-        if (reference := problem.reference.get(language)) is not None
+        if (completion := Task(problem).reference_completion(language)) is not None
     ]
 
 
 def reference_answer(problem: Problem) -> str | None:
     """The reference in the problem's language as a completion, if there is one."""
-    language = problem.language or next(iter(problem.reference), "")
-    reference = problem.reference.get(language)
-    return None if reference is None else _as_answer(reference, problem, language)
-
-
-def _as_answer(reference: str, problem: Problem, language: str) -> str:
-    if len(problem.solution_files) > 1:  # it has a block for each file already
-        return reference
-    if problem.function:  # a body keeps its indentation, which its strings may depend on
-        return fenced(reference, language)
-    code = dedent(reference) if problem.placeholder else reference
-    return f"```{language}\n{code.strip()}\n```"
+    return Task(problem).reference_completion()

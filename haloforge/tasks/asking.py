@@ -3,7 +3,8 @@
 import re
 
 from haloforge.languages import LANGUAGES
-from haloforge.schema import CODE_JUDGES, Problem
+from haloforge.schema import Problem
+from haloforge.tasks.task import Task
 
 DEFAULT_LANGUAGE = "cpp"
 REQUEST = re.compile(r"\n\nAnswer with one \S+ program in a ```\w+ block\.\s*\Z")
@@ -32,10 +33,10 @@ def with_language_told(problem: Problem) -> Problem:
     begun = problem.prefix or problem.answer_start or problem.starter_code.get(language)
     if language not in LANGUAGES or begun or problem.solution_files:
         return problem
-    turns = problem.turns()
-    text = "\n".join(turn["content"] for turn in turns)
+    task = Task(problem)
+    text = task.prompt.text
     if names_language(text, language) or (
-        problem.judge in CODE_JUDGES and _PYTHON_CODE.search(text)
+        task.judge.has_python_tests and _PYTHON_CODE.search(text)
     ):
         return problem
     if problem.messages is None:

@@ -13,6 +13,7 @@ from numpy.typing import NDArray
 from haloforge.schema import Message, Problem, digest
 from haloforge.tasks.asking import REQUEST
 from haloforge.tasks.showing import ADDED
+from haloforge.tasks.task import Task
 
 Digests = NDArray[np.uint64]
 Mask = NDArray[np.bool_]
@@ -49,8 +50,7 @@ def question_digest(turns: Sequence[Message]) -> int:
 
 def question_of(problem: Problem) -> int:
     """The `question_digest` of a problem."""
-    prefix = [{"role": "user", "content": problem.prefix}] if problem.prefix else None
-    return question_digest(prefix or problem.turns())
+    return question_digest(Task(problem).prompt.turns)
 
 
 def mixed(values: Digests) -> Digests:

@@ -13,6 +13,7 @@ from haloforge.tasks.chat import ROLES, parse_chatml
 from haloforge.tasks.columns import may_hold_tests
 from haloforge.tasks.conversations import TOOL, read_turns, turns_in, unpacked
 from haloforge.tasks.showing import with_names_shown
+from haloforge.verify.kinds import judge_named
 from haloforge.verify.toolchains import language_of
 
 
@@ -101,7 +102,7 @@ def _with_types(row: dict[str, Any], place: str) -> dict[str, Any]:
                 if name in _MAY_BE_TEXT or (name == "reference" and row.get("solution_files")):
                     continue
                 implied = "python" if row.get("test_code") else None
-                spoken = row.get("language") or ("sql" if row.get("judge") == "sql" else implied)
+                spoken = row.get("language") or judge_named(row.get("judge")).language or implied
                 bare = not row[name].lstrip().startswith("```")
                 if name in _BY_LANGUAGE and isinstance(spoken, str) and bare:
                     typed[name] = {spoken: row[name]}  # it is code

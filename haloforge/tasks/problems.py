@@ -21,7 +21,6 @@ from haloforge.tasks.asking import with_language_told
 from haloforge.tasks.attached import COMMON_WORDS
 from haloforge.tasks.bundled import STARTER as STARTER
 from haloforge.tasks.bundled import bundled_rows
-from haloforge.tasks.chat import whole_line
 from haloforge.tasks.columns import may_hold_tests as may_hold_tests
 from haloforge.tasks.forms.own import problem_in
 from haloforge.tasks.notes import Notes
@@ -29,6 +28,7 @@ from haloforge.tasks.parsing import as_name as as_name
 from haloforge.tasks.parsing import is_answered as is_answered
 from haloforge.tasks.parsing import own_problem
 from haloforge.tasks.parsing import parse_problem as parse_problem
+from haloforge.tasks.task import Task
 from haloforge.verify.pinning import by_digest, pinned
 
 if TYPE_CHECKING:
@@ -88,7 +88,7 @@ def _read(source: str, language: str | None, stamp: tuple[int, int] | None) -> t
     ids: dict[str, set[str | None]] = {}
     for place, row in read_objects(local_path(source)):
         problem = problem_in(row, place, notes.ignored)
-        if not (problem.prefix or any(turn["content"].strip() for turn in problem.turns())):
+        if not (problem.prefix or Task(problem).prompt.text.strip()):
             notes.leave_out(place, "its prompt is empty")
             continue
         problem = with_language_told(in_language(problem, language))
@@ -246,20 +246,8 @@ def bundled_problems(name: str, split: str) -> list[Problem]:
 
 
 def answer_start(problem: Problem, tokenizer: "PreTrainedTokenizerBase | None" = None) -> str:
-    """The beginning of the answer that the model gets to continue: `answer_start`, `prefix`, or the
-    starter code in an open block. Empty where the problem has none in its language.
-
-    Starter code ends without a line end, which most tokenizers join with the next line's spaces, or
-    with one for a `tokenizer` that joins it with the code.
-    """
-    start = problem.prefix if problem.answer_start is None else problem.answer_start
-    if start is not None:
-        return start
-    language = problem.language or ""
-    if not (code := problem.starter_code.get(language)):
-        return ""
-    start = f"```{language}\n{code.rstrip()}"
-    return whole_line(tokenizer, start) if tokenizer else start
+    """The beginning of the completion that the model is given to continue, which may be empty."""
+    return Task(problem).prompt.completion_start(tokenizer)
 
 
 def prompts_digest(problems: Iterable[Problem]) -> str:

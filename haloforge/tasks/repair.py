@@ -14,8 +14,9 @@ from typing import Any, NamedTuple
 from haloforge.console.sanitize import clipped
 from haloforge.schema import Outcome, Problem, Repair
 from haloforge.store.shards import Judged
+from haloforge.tasks.task import Task
+from haloforge.verify.answers import answer_of
 from haloforge.verify.blocks import MARK, answer_text
-from haloforge.verify.extract import answer_of
 from haloforge.verify.settings import VerifySettings
 
 FAILED = {
@@ -63,7 +64,7 @@ def find_repairs(
     are clipped until the problem that is asked again `fits`. The indices follow those of the
     problem's samples in `judged`, from `first` on.
     """
-    by_id = {problem.problem_id: problem for problem in problems if problem.prefix is None}
+    by_id = {problem.problem_id: problem for problem in problems if Task(problem).prompt.is_chat}
     own = settings.own() is not None
     following: defaultdict[str, int] = defaultdict(lambda: first)
     repairs, too_long = [], 0
@@ -95,12 +96,12 @@ def feedback(problem: Problem, verdict: Mapping[str, Any], own: bool, most: int)
     """What the model is told of an answer with this verdict, with `most` characters of each text.
     `own` is true for a custom verifier, whose messages may quote anything."""
     outcome, message = verdict["outcome"], verdict["diagnostics"]
-    shown = ""
-    if own or problem.judge in ("program", "project"):  # these compile the tests with the answer
+    judge, shown = Task(problem).judge, ""
+    if own or judge.compiles_tests:
         pass
     elif outcome in _COMPILING and message.strip():
         shown = f"The compiler says:\n\n{_block(message, most)}"
-    elif outcome not in _COMPILING and problem.judge == "stdio":
+    elif outcome not in _COMPILING and judge.has_stdio_tests:
         shown = _public_failure(problem, message, most)
     return "\n\n".join(filter(None, [FAILED[outcome], shown, _CORRECT]))
 
@@ -127,7 +128,7 @@ def _program(
     found = answer_of(sample, problem, verifier, own)
     if found is None:
         return clipped(answer_text(sample["completion"]).strip(), most)[0]
-    if len(problem.solution_files) > 1:  # it has a block for each file already
+    if not Task(problem).format.is_one_block:
         return clipped(found.code, most)[0]
     return _block(found.code, most, found.language or "")
 

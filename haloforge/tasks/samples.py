@@ -14,6 +14,7 @@ from haloforge.store.shards import sample_shards
 from haloforge.tasks.attached import foreign_columns, implied_judge
 from haloforge.tasks.keys import encodable
 from haloforge.tasks.problems import as_name, parse_problem
+from haloforge.verify.kinds import judge_named
 from haloforge.verify.pinning import pinning
 
 NOT_JUDGED = {
@@ -115,7 +116,7 @@ def _sample(
     problem_id = row.get("problem_id")
     if problems is None or problem_id is None:
         fields = {name: row[name] for name in JUDGED & row.keys()}
-        if implied_judge(row) in ("project", "sql") and row.get("reference"):
+        if judge_named(implied_judge(row)).has_files and row.get("reference"):
             fields["reference"] = row["reference"]  # these judges read it
         foreign = foreign_columns(fields)
         fields = {name: value for name, value in fields.items() if name not in foreign}

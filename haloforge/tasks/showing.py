@@ -5,8 +5,9 @@ import re
 from contextlib import suppress
 from typing import Any
 
-from haloforge.schema import CODE_JUDGES, UNPARSED
+from haloforge.schema import UNPARSED
 from haloforge.verify.extract import names_called
+from haloforge.verify.kinds import judge_named
 
 _KIND = "class|function|method"
 _SHOWN = (
@@ -82,7 +83,7 @@ def with_names_shown(fields: dict[str, Any]) -> dict[str, Any]:
     prompt, judge = fields.get("prompt"), fields.get("judge", "function")
     if not isinstance(test_code, str) or not isinstance(called, str | None):
         return fields
-    if judge not in CODE_JUDGES:
+    if not judge_named(judge).has_python_tests:
         return fields
     kind, _, method = (called or "").partition("().")
     names = [*names_called(test_code, called, judge), *([method] if method else [])]

@@ -6,7 +6,8 @@ import re
 from collections.abc import Iterable
 from typing import Any
 
-from haloforge.schema import CODE_JUDGES, Problem
+from haloforge.schema import Problem
+from haloforge.tasks.task import Task
 
 GAP = 6
 """At most this many words of a prompt may stand between two values of a test, as in `Output:`."""
@@ -20,9 +21,9 @@ _CHECK = re.compile(r"[^\n;]*\bassert[^\n;]*")
 
 def all_tests_visible(problem: Problem) -> bool:
     """Whether the problem has tests, and the prompt shows the input and the result of each."""
-    if problem.judge == "compile":
+    if not problem.has_tests:
         return False
-    prompt = problem.prefix or "\n".join(turn["content"] for turn in problem.turns())
+    prompt = Task(problem).prompt.text
     if (problem.test_code or "").strip() and _squeezed(problem.test_code or "") in _squeezed(
         prompt
     ):
@@ -67,12 +68,12 @@ def stored_calls(test_code: str) -> list[Any]:
 
 def _tests(problem: Problem) -> Iterable[tuple[str, str]]:
     """The source of each test, if it has one, and its values as text."""
-    code = problem.test_code or ""
-    if problem.judge == "stdio":
+    code, judge = problem.test_code or "", Task(problem).judge
+    if judge.has_stdio_tests:
         return (("", f"{test.stdin} {test.stdout}") for test in problem.tests)
     if calls := stored_calls(code):
         return (("", json.dumps(call, ensure_ascii=False)) for call in calls)
-    if problem.judge not in CODE_JUDGES:
+    if not judge.has_python_tests:
         checks = (line for line in _CHECK.findall(code) if re.search(r"\bassert[\w.!]*\s*\(", line))
         return ((line, _if_several(_LITERAL.findall(line))) for line in checks)
     nodes = (

@@ -17,7 +17,7 @@ import pyarrow as pa
 from haloforge.errors import InfraError, InputError
 from haloforge.model.places import HERE, Places
 from haloforge.tasks import chat
-from haloforge.train.record import Record, record_of
+from haloforge.train.record import Encoding, Record, SampledRow, TrainingRow, typed_row
 from haloforge.train.record import encode_sample as encode_sample
 from haloforge.train.record import learned_tokens as learned_tokens
 
@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from transformers import PreTrainedTokenizerBase
 
 _CHUNK_ROWS = 1000  # per task
+_Chunk = list[tuple[int, TrainingRow | dict[str, Any]]]
 _ROW_FIELDS = [
     ("number", pa.int64()),
     ("length", pa.int32()),
@@ -89,7 +90,7 @@ class Examples:
 
 
 def encode_rows(
-    rows: Iterable[Record | dict[str, Any]],
+    rows: Iterable[TrainingRow | dict[str, Any]],
     base_path: Path,
     max_length: int,
     cpus_per_task: float = 1,
@@ -111,19 +112,19 @@ def encode_rows(
     if not first:
         raise InputError(f"nothing to {purpose} on: there are no rows")
     folder = places.here(base_path)
-    end_id = chat.trained_end_id(chat.tokenizer_in(str(folder), template), folder)
-    options = _Options(base_path, max_length, places, thoughts, end_id, template)
+    tokenizer = chat.tokenizer_in(str(folder), template)
+    encoding = Encoding(tokenizer, max_length, thoughts, chat.trained_end_id(tokenizer, folder))
     if len(first) == 1:
-        encoded = [_encode(first[0], options)]
+        encoded = [_encode(first[0], encoding)]
     else:
         import ray
         from ray.exceptions import RayError
 
         # In a list, or Ray would load it anew for each task.
-        tokenizer = [ray.put(chat.tokenizer_in(str(folder), template))]
+        shared = [ray.put(encoding)]
         steering = {"num_cpus": cpus_per_task, "scheduling_strategy": "SPREAD"}
-        task = ray.remote(num_returns=2, **steering)(_encode)
-        refs = [task.remote(chunk, options, tokenizer) for chunk in chain(first, stream)]
+        task = ray.remote(num_returns=2, **steering)(_encode_in_task)
+        refs = [task.remote(chunk, shared) for chunk in chain(first, stream)]
         try:
             indices = ray.get([index for index, _ in refs])
         except RayError as error:
@@ -147,40 +148,28 @@ class _Index(NamedTuple):
     rows: pa.Table
 
 
-class _Options(NamedTuple):
-    """Arguments of `encode_chunk`."""
-
-    base_path: Path
-    max_length: int
-    places: Places
-    thoughts: bool
-    end_id: int
-    template: str | None
+def _encode(chunk: _Chunk, encoding: Encoding) -> tuple[_Index, pa.Table]:
+    """The part of an encoded chunk that the driver needs, and all of it."""
+    table = _encoded_table(chunk, encoding)
+    return _Index(len(chunk), table.select([name for name, _ in _ROW_FIELDS])), table
 
 
-def _encode(
-    chunk: pa.Table, options: _Options, tokenizer: Sequence[Any] = ()
-) -> tuple[_Index, pa.Table]:
-    """What `encode_chunk` returns, and before it a part for the driver. `tokenizer` has a reference
-    to one, for nodes without the model."""
-    shared = _shared(tokenizer[0]) if tokenizer else None
-    table = encode_chunk(chunk, tokenizer=shared, **options._asdict())
-    return _Index(chunk.num_rows, table.select([name for name, _ in _ROW_FIELDS])), table
+def _encode_in_task(chunk: _Chunk, encoding: Sequence[Any]) -> tuple[_Index, pa.Table]:
+    """`encoding` holds a reference, since the node may not have the model's tokenizer."""
+    return _encode(chunk, _shared(encoding[0]))
 
 
 @lru_cache(maxsize=1)
-def _shared(tokenizer: Any) -> Any:
+def _shared(reference: Any) -> Any:
     import ray
 
-    return ray.get(tokenizer)
+    return ray.get(reference)
 
 
-def _chunks(rows: Iterable[Record | dict[str, Any]]) -> Iterator[pa.Table]:
-    """Tables of `number` and `row`, as JSON, since the rows' columns may differ."""
+def _chunks(rows: Iterable[TrainingRow | dict[str, Any]]) -> Iterator[_Chunk]:
     numbered = enumerate(rows)
     while chunk := list(islice(numbered, _CHUNK_ROWS)):
-        numbers, texts = zip(*((number, json.dumps(row)) for number, row in chunk), strict=True)
-        yield pa.table({"number": numbers, "row": texts})
+        yield chunk
 
 
 def encode_chunk(
@@ -193,20 +182,24 @@ def encode_chunk(
     end_id: int | None = None,
     template: str | None = None,
 ) -> pa.Table:
-    """A table of `_ENCODED`, without rows whose answer does not fit; invalid ones have a
-    `fault`. Answers end with `end_id`, by default the template's end of turn."""
+    """Encodes a table with the columns `number` and `row`, which has each row as JSON."""
     tokenizer = tokenizer or chat.tokenizer_in(str(places.here(base_path)), template)
+    parsed = map(json.loads, chunk["row"].to_pylist())
+    rows = (Record(*row) if isinstance(row, list) else row for row in parsed)
+    numbered = [*zip(chunk["number"].to_pylist(), rows, strict=True)]
+    return _encoded_table(numbered, Encoding(tokenizer, max_length, thoughts, end_id))
+
+
+def _encoded_table(chunk: _Chunk, encoding: Encoding) -> pa.Table:
+    """A table of `_ENCODED`. Rows without loss are left out, and invalid ones have a `fault`."""
     encoded_rows: list[dict[str, Any]] = []
-    for number, text in zip(*(chunk[name].to_pylist() for name in ("number", "row")), strict=True):
-        row = json.loads(text)
+    for number, given in chunk:
         try:
-            if isinstance(row, list):  # as JSON has a Record
-                record = Record(*row).within(max_length)
-            else:
-                record = record_of(tokenizer, row, max_length, thoughts, end_id)
+            row = typed_row(given)
+            record = row.record(encoding)
         except (ValueError, KeyError) as error:
-            name = row.get("row_id", number + 1) if isinstance(row, dict) else number + 1
-            field = "field 'messages': " if isinstance(row, dict) else ""
+            name = given.get("row_id", number + 1) if isinstance(given, dict) else number + 1
+            field = "" if isinstance(given, Record) else "field 'messages': "
             encoded_rows.append({"number": number, "fault": f"training row {name}: {field}{error}"})
             continue
         if record is None:
@@ -217,7 +210,7 @@ def encode_chunk(
         if record.batch is not None:
             extra["batch"] = record.batch
         # With `end_of_turn` they are only compared, and change nothing that is learned.
-        if record.logprobs and not (isinstance(row, dict) and row.get("end_of_turn")):
+        if record.logprobs and not (isinstance(row, SampledRow) and row.end_of_turn):
             extra["logprobs"] = record.logprobs
         if extra != {"weight": 1.0}:
             sha.update(json.dumps(extra).encode())

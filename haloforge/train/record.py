@@ -3,9 +3,11 @@
 import math
 from bisect import bisect_left
 from collections.abc import Sequence
+from dataclasses import dataclass, field
 from itertools import compress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from haloforge.schema import Message
 from haloforge.tasks import chat
 
 if TYPE_CHECKING:
@@ -37,6 +39,126 @@ class Record(NamedTuple):
         cut = self._replace(tokens=self.tokens[:max_length], mask=mask, logprobs=logprobs)
         return cut if any(mask) else None
 
+    def record(self, encoding: "Encoding") -> "Record | None":
+        """As for the other kinds of `TrainingRow`."""
+        return self.within(encoding.max_length)
+
+
+@dataclass(frozen=True)
+class Encoding:
+    """How rows become records. Reasoning is trained on if `thoughts` is set. Completions end with
+    `end_id`, which by default is the template's end of turn."""
+
+    tokenizer: "PreTrainedTokenizerBase"
+    max_length: int
+    thoughts: bool = True
+    end_id: int | None = None
+
+
+@dataclass(frozen=True)
+class ConversationRow:
+    """Text to train on: the assistant's turns, or with `last_only` the last one. The beginning of
+    that, `answer_start`, was part of the prompt and has no loss."""
+
+    messages: list[Message]
+    answer_start: str = ""
+    last_only: bool = False
+    weight: float = 1.0
+    batch: int | None = None
+
+    def record(self, encoding: Encoding) -> Record | None:
+        """Returns None if no token has a loss. Raises ValueError or KeyError for invalid turns."""
+        encoded = chat.encode_example(
+            encoding.tokenizer,
+            self.messages,
+            encoding.max_length,
+            answer_start=self.answer_start,
+            last_only=self.last_only,
+            thoughts=encoding.thoughts,
+            end_id=encoding.end_id,
+        )
+        if encoded is None:
+            return None
+        return Record(encoded.input_ids, encoded.trained, weight=self.weight, batch=self.batch)
+
+
+@dataclass(frozen=True)
+class SampledRow:
+    """The `token_ids` that a policy sampled after `prompt_ids`. If a sample was stored without
+    those, the prompt is rendered again, from `prefix` or from `messages` and `answer_start`."""
+
+    token_ids: list[int]
+    prompt_ids: list[int] | None = None
+    logprobs: list[float] | None = None
+    messages: list[Message] = field(default_factory=list)
+    prefix: str | None = None
+    answer_start: str = ""
+    end_of_turn: bool = False
+    """Train on the end of turn even if a stop string left it out, and on forced tokens. That is
+    always done without `logprobs`."""
+    weight: float = 1.0
+    batch: int | None = None
+
+    def record(self, encoding: Encoding) -> Record | None:
+        """Returns None if no token has a loss."""
+        mask = self.loss_mask(encoding.tokenizer, encoding.thoughts)
+        if (encoded := self.encoded(encoding, mask)) is None:
+            return None
+        logprobs = [*compress(self.logprobs or [], mask)]
+        # An end of turn that was added has no log-probability.
+        known = [*logprobs, math.nan][: sum(encoded.trained)] if logprobs else None
+        return Record(encoded.input_ids, encoded.trained, known, self.weight, self.batch)
+
+    def loss_mask(self, tokenizer: "PreTrainedTokenizerBase", thoughts: bool) -> list[bool]:
+        """Which of the `token_ids` have a loss. A forced token has NaN as its log-probability."""
+        ids, logprobs = self.token_ids, [] if self.end_of_turn else self.logprobs or []
+        mask = [not math.isnan(each) for each in logprobs] or [True] * len(ids)
+        if thoughts or self.prefix is not None or self.answer_start.strip():
+            return mask
+        reasoning = chat.thoughts_in(tokenizer.decode(ids), chat.opened_reasoning(tokenizer))
+        first = bisect_left(
+            range(len(ids)), len(reasoning), key=lambda number: len(tokenizer.decode(ids[:number]))
+        )
+        return [False] * first + mask[first:]
+
+    def encoded(self, encoding: Encoding, mask: Sequence[bool]) -> chat.Encoded | None:
+        """The prompt and the completion, cut to the maximum length."""
+        tokenizer, max_length = encoding.tokenizer, encoding.max_length
+        if self.prompt_ids:
+            prompt = self.prompt_ids
+        elif self.prefix is None:
+            prompt = chat.render_prompt(tokenizer, self.messages, self.answer_start)
+        else:
+            prompt = chat.encode_prefix(tokenizer, self.prefix)
+        completion, ends = self.token_ids, chat.end_of_turn_ids(tokenizer)
+        if not completion or len(prompt) >= max_length:
+            return None
+        if (self.end_of_turn or not self.logprobs) and completion[-1] not in ends:
+            end = ends[0] if encoding.end_id is None else encoding.end_id
+            completion, mask = [*completion, end], [*mask, True]
+        trained = ([False] * len(prompt) + [*mask])[:max_length]
+        return chat.Encoded((prompt + completion)[:max_length], trained) if any(trained) else None
+
+
+TrainingRow = Record | ConversationRow | SampledRow
+
+
+def typed_row(row: TrainingRow | dict[str, Any]) -> TrainingRow:
+    """A row that may be a dict with the fields of `SampledRow` or `ConversationRow`. Other keys
+    are ignored. Raises KeyError if it has neither tokens nor messages."""
+    if not isinstance(row, dict):
+        return row
+    if "token_ids" in row:
+        return _sampled(row)
+    names = ConversationRow.__dataclass_fields__.keys() & row.keys() | {"messages"}
+    return ConversationRow(**{name: row[name] for name in names})
+
+
+def _sampled(row: dict[str, Any]) -> SampledRow:
+    return SampledRow(
+        **{name: row[name] for name in SampledRow.__dataclass_fields__ if name in row}
+    )
+
 
 def record_of(
     tokenizer: "PreTrainedTokenizerBase",
@@ -45,24 +167,8 @@ def record_of(
     thoughts: bool = True,
     end_id: int | None = None,
 ) -> Record | None:
-    """The record of a sample with `token_ids` (see `encode_sample`) or of a conversation (see
-    `encode_example`), or None if nothing of it is trained on. Raises ValueError or KeyError for an
-    invalid row."""
-    logprobs: list[float] = []
-    if "token_ids" in row:
-        learned = learned_tokens(tokenizer, row, thoughts)
-        encoded = encode_sample(tokenizer, row, max_length, learned, end_id)
-        logprobs = [*compress(row.get("logprobs") or [], learned)]
-    else:
-        how = row.get("answer_start", ""), row.get("last_only", False), thoughts
-        encoded = chat.encode_example(tokenizer, row["messages"], max_length, *how, end_id=end_id)
-    if encoded is None:
-        return None
-    # An end of turn that was added has no log-probability.
-    known = [*logprobs, math.nan][: sum(encoded.trained)] if logprobs else None
-    return Record(
-        encoded.input_ids, encoded.trained, known, row.get("weight", 1.0), row.get("batch")
-    )
+    """The `record` of a row that is a dict."""
+    return typed_row(row).record(Encoding(tokenizer, max_length, thoughts, end_id))
 
 
 def encode_sample(
@@ -72,43 +178,12 @@ def encode_sample(
     learned: Sequence[bool],
     end_id: int | None = None,
 ) -> chat.Encoded | None:
-    """The prompt and the `token_ids`, of which those that are `learned` are trained on. The prompt
-    is `prompt_ids`; for samples that were stored without those it is rendered again, from `prefix`,
-    or from `messages` and `answer_start`.
-
-    Without `logprobs`, and with `end_of_turn`, the end of turn is trained on too, also where a stop
-    string left it out. None where nothing is trained on: for an empty answer, or a prompt that
-    fills `max_length`.
-    """
-    if row.get("prompt_ids"):
-        prompt = row["prompt_ids"]
-    elif row["prefix"] is None:
-        prompt = chat.render_prompt(tokenizer, row["messages"], row["answer_start"])
-    else:
-        prompt = chat.encode_prefix(tokenizer, row["prefix"])
-    answer, ends = row["token_ids"], chat.end_of_turn_ids(tokenizer)
-    if not answer or len(prompt) >= max_length:
-        return None
-    whole = row.get("end_of_turn") or not row.get("logprobs")
-    if whole and answer[-1] not in ends:
-        answer, learned = [*answer, ends[0] if end_id is None else end_id], [*learned, True]
-    trained = ([False] * len(prompt) + [*learned])[:max_length]
-    return chat.Encoded((prompt + answer)[:max_length], trained) if any(trained) else None
+    """`SampledRow.encoded` for a dict."""
+    return _sampled(row).encoded(Encoding(tokenizer, max_length, end_id=end_id), learned)
 
 
 def learned_tokens(
     tokenizer: "PreTrainedTokenizerBase", row: dict[str, Any], thoughts: bool
 ) -> list[bool]:
-    """Which of the `token_ids` are trained on: without `end_of_turn` not those that the policy did
-    not draw, whose log-probability is NaN, and only with `thoughts` those of its reasoning."""
-    ids, logprobs = row["token_ids"], row.get("logprobs") or []
-    if row.get("end_of_turn"):
-        logprobs = []
-    learned = [not math.isnan(each) for each in logprobs] or [True] * len(ids)
-    if thoughts or row["prefix"] is not None or row["answer_start"].strip():
-        return learned
-    reasoning = chat.thoughts_in(tokenizer.decode(ids), chat.opened_reasoning(tokenizer))
-    first = bisect_left(
-        range(len(ids)), len(reasoning), key=lambda number: len(tokenizer.decode(ids[:number]))
-    )
-    return [False] * first + learned[first:]
+    """`SampledRow.loss_mask` for a dict."""
+    return _sampled(row).loss_mask(tokenizer, thoughts)

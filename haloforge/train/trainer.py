@@ -36,7 +36,7 @@ from haloforge.train.pool import START_ATTEMPTS as START_ATTEMPTS
 from haloforge.train.pool import TrainerPool, Watcher
 from haloforge.train.probe import probe_tokens
 from haloforge.train.progress import Event
-from haloforge.train.record import Record
+from haloforge.train.record import TrainingRow
 from haloforge.train.settings import NOT_LEARNED, POLICY_GRADIENT_EPSILON, TrainSettings
 
 RUN_ID = "run.id"  # in the folder of a training that has begun
@@ -71,7 +71,7 @@ class TrainResult:
 
 
 def train(
-    rows: Iterable[Record | dict[str, Any]],
+    rows: Iterable[TrainingRow | dict[str, Any]],
     base_path: Path,
     adapter_path: Path | None,
     output: Path,
@@ -81,7 +81,7 @@ def train(
     on_step: Callable[[StepMetrics], None] | None = None,
     on_restart: Callable[[], None] | None = None,
     gpus_per_worker: float = 1,
-    validation: Sequence[dict[str, Any]] = (),
+    validation: Sequence[TrainingRow | dict[str, Any]] = (),
     steering: Mapping[str, float] | None = None,
     places: Places = HERE,
     objective: Objective = RAFT,
@@ -95,7 +95,7 @@ def train(
     """Train on `rows`; writes an adapter, or without `settings.use_lora` the model, atomically to
     `output / "trained"`.
 
-    `rows` and `validation` are `Record`s, or what `record_of` makes one of: `{"messages": [...]}`
+    `rows` and `validation` are `TrainingRow`s, or dicts with their fields: `{"messages": [...]}`
     that end with the assistant's answer, or samples by their tokens. Training continues the
     adapter at `adapter_path` where given.
 

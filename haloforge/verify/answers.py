@@ -1,17 +1,17 @@
-"""What selection needs to know of a sample's program: its hash, and whether it is trivial."""
+"""The program of a sample: its code, its hash, and whether it is trivial."""
 
+from collections.abc import Mapping
 from hashlib import blake2b
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from haloforge.languages import LANGUAGES
 from haloforge.schema import Outcome, Problem
-from haloforge.store.judged import RIGHT
-from haloforge.verify.extract import Extracted
+from haloforge.verify.extract import PLAIN_BUILD, Extracted, as_it_stands, is_oversized, last_block
+from haloforge.verify.formats import format_of
+from haloforge.verify.kinds import JUDGES
 from haloforge.verify.normalise import normalise
-from haloforge.verify.toolchains import select
-from haloforge.verify.trivial import does_nothing, is_trivial
-
-_SCRIPTS = ("compile", "stdio")
+from haloforge.verify.official import extracted_by
+from haloforge.verify.toolchains import default_language, language_of, select
 
 
 class Answer(NamedTuple):
@@ -19,6 +19,48 @@ class Answer(NamedTuple):
 
     form: int
     trivial: bool
+
+
+def answer_of(
+    sample: Mapping[str, Any], problem: Problem, verifier: str, own: bool
+) -> Extracted | None:
+    """The `code` of a sample, or the code in its `completion`. Returns None if there is none.
+
+    `verifier` is a toolchain's name or `auto`. `own` is true for a custom verifier, which accepts
+    any block if the problem's language has no toolchain.
+    """
+    language = default_language(verifier, problem.language)
+    if is_oversized(sample):
+        return None
+    if sample.get("code") is not None:
+        return as_it_stands(sample["code"], language)
+    completion = sample["completion"]
+    if problem.prefix is not None:
+        return _continuation(completion, problem, language)
+    if problem.extraction is not None:
+        written = completion.removeprefix(problem.answer_start or "")
+        code = extracted_by(problem.extraction, written, problem.entry_point)
+        return as_it_stands(code, language)
+    completion_format = format_of(problem)
+    named = LANGUAGES.get(language_of(problem.language or "") or "")
+    is_unknown = problem.language and not (named and named.recognised)
+    if own and is_unknown and completion_format.is_one_block:
+        return last_block(completion)
+    wanted = JUDGES[problem.judge].wanted(problem, language)
+    answer = completion_format.extract(completion, language, wanted)
+    return answer or last_block(completion) if own and not problem.solution_files else answer
+
+
+def _continuation(completion: str, problem: Problem, language: str | None) -> Extracted | None:
+    """The plain code of a base model. Other harnesses store it without its given beginning."""
+    start = problem.prefix if problem.answer_start is None else problem.answer_start
+    if start and not completion.lstrip().startswith(start.strip()):
+        completion = start + completion
+    if problem.extraction == PLAIN_BUILD:
+        return Extracted(completion, language, PLAIN_BUILD)
+    if problem.extraction is not None:
+        completion = extracted_by(problem.extraction, completion, problem.entry_point)
+    return as_it_stands(completion, language)
 
 
 def describe(
@@ -31,15 +73,9 @@ def describe(
     toolchain = select(verifier, problem.language, program.language)
     language = toolchain.language if toolchain else None
     form = _form(problem, normalise(program.code, language))
-    # Answers for a judge of functions, or a user's own verifier, need not read or print.
-    if language is None or own or outcome == Outcome.PASSED or problem.judge not in _SCRIPTS:
+    if language is None or own or outcome == Outcome.PASSED or not LANGUAGES[language].recognised:
         return Answer(form, False)
-    if not LANGUAGES[language].recognised:
-        return Answer(form, False)
-    if problem.judge == "compile":
-        return Answer(form, outcome in RIGHT and does_nothing(program.code, language))
-    reads_input = any(test.stdin and not test.stdin.isspace() for test in problem.tests)
-    return Answer(form, is_trivial(program.code, language, reads_input))
+    return Answer(form, JUDGES[problem.judge].is_trivial(program.code, language, problem, outcome))
 
 
 def _form(problem: Problem, text: str) -> int:

@@ -24,18 +24,14 @@ import re
 import sys
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from functools import lru_cache
 from textwrap import dedent
 from typing import Any
 
 from haloforge.languages import LANGUAGES
-from haloforge.schema import TEST_CODE_JUDGES, UNPARSED, Problem
-from haloforge.verify.answer_files import as_completion, labelled_blocks, labelled_files
+from haloforge.schema import UNPARSED
 from haloforge.verify.blocks import Block, answer_text, blocks
 from haloforge.verify.function.reading import free_names
 from haloforge.verify.likeness import C_FAMILY, guess_language, program_likeness
-from haloforge.verify.official import extracted_by
-from haloforge.verify.splicing.splice import function_in
 from haloforge.verify.statements import (
     completed,
     joined,
@@ -45,10 +41,9 @@ from haloforge.verify.statements import (
     variables_of,
     with_head,
 )
-from haloforge.verify.toolchains import default_language, language_of
+from haloforge.verify.toolchains import language_of
 
 _ALL_OF_ANSWER = re.compile(r"^from solution import \*", re.M)
-_NAMED = re.compile(r"(?<=`)\w+|\b\w+(?=\()")
 _ATTRIBUTE = re.compile(r"\s*#!?\[\w")  # of Rust; it belongs to the line after it
 NEUTRAL_TAGS = {"", "text", "txt", "plain", "plaintext", "code", "none", "solution", "answer"}
 BRACES = tuple(name for name, language in LANGUAGES.items() if language.braces)
@@ -91,97 +86,9 @@ class Wanted:
 PROGRAM = Wanted()
 
 
-def answer_of(
-    sample: Mapping[str, Any], problem: Problem, verifier: str, own: bool
-) -> Extracted | None:
-    """The code of a sample: its `code`, or what is extracted from `completion`; None for none.
-
-    `verifier` is a toolchain's name or `auto`. `own` is true for a custom verifier: it accepts any
-    block if the problem's language has no toolchain.
-    """
-    language = default_language(verifier, problem.language)
-    if is_oversized(sample):
-        return None
-    if sample.get("code") is not None:
-        return as_it_stands(sample["code"], language)
-    if problem.prefix is not None:
-        completion = _continued(sample["completion"], problem)
-        if problem.extraction == PLAIN_BUILD:
-            return Extracted(completion, language, PLAIN_BUILD)
-        if problem.extraction is not None:
-            completion = _as_officially(completion, problem)
-        return as_it_stands(completion, language)
-    if problem.extraction is not None:
-        return as_it_stands(_as_officially(sample["completion"], problem), language)
-    named = LANGUAGES.get(language_of(problem.language or "") or "")
-    if own and problem.language and not (named and named.recognised):
-        return last_block(sample["completion"])
-    prompt = problem.turns()[-1]["content"]
-    if problem.solution_files:
-        return _for_project(sample["completion"], problem, language)
-    judge = "function" if problem.judge == "project" else problem.judge
-    wanted = wanted_by(prompt, language, judge, problem.test_code or "", problem.entry_point or "")
-    answer = extract(sample["completion"], language, wanted)
-    return answer or last_block(sample["completion"]) if own else answer
-
-
-def _for_project(completion: str, problem: Problem, language: str | None) -> Extracted | None:
-    """The code for a project's only solution file, or all its files as one labelled text."""
-    paths = problem.solution_files
-    if problem.function:
-        return as_it_stands(function_in(completion, problem.function), language)
-    files = labelled_files(completion, paths)
-    if len(paths) > 1:
-        return Extracted(as_completion(files, language), language) if files else None
-    if files:
-        return Extracted(files[paths[0]], language)
-    labelled = labelled_blocks(completion, paths)
-    if not labelled:  # a project's file, or a part of one, need not look like a program
-        return as_it_stands(answer_text(completion), language)
-    own = [block for label, block in labelled if not label]
-    if own and len(own) < len(labelled):  # the others are tests, or examples of its use
-        completion = "\n".join(f"````{block.tag}\n{block.code}````" for block in own)
-    names = names_of(problem.reference.get(language, ""), language) if language else set()
-    if language and not names:
-        names = set(_NAMED.findall(problem.turns()[-1]["content"]))
-    return extract(completion, language, Wanted(frozenset(names)))
-
-
 def is_oversized(sample: Mapping[str, Any]) -> bool:
     """Whether the sample's `code`, or else its completion, is beyond the limit."""
     return len(sample.get("code") or sample.get("completion") or "") > MAX_COMPLETION
-
-
-def _continued(completion: str, problem: Problem) -> str:
-    """The completion with the beginning that was given, which other harnesses do not store."""
-    start = problem.prefix if problem.answer_start is None else problem.answer_start
-    begun = not start or completion.lstrip().startswith(start.strip())
-    return completion if begun else f"{start}{completion}"
-
-
-def _as_officially(text: str, problem: Problem) -> str:
-    """The answer as the benchmark's own harness extracts it."""
-    if problem.prefix is None:
-        text = text.removeprefix(problem.answer_start or "")
-    return extracted_by(str(problem.extraction), text, problem.entry_point)
-
-
-@lru_cache(maxsize=256)
-def wanted_by(
-    prompt: str, language: str | None, judge: str, test_code: str = "", entry_point: str = ""
-) -> Wanted:
-    """The names that a problem's tests call, or without `test_code` those that its prompt uses."""
-    if judge not in TEST_CODE_JUDGES or language is None:
-        return PROGRAM
-    shown = extract(prompt, language)
-    given = shown.code if shown else ""
-    if not test_code:
-        names = lacking(given, language) | names_of(given, language)
-    elif judge == "program":
-        names = lacking(test_code, language)
-    else:
-        names = set(names_called(test_code, entry_point.partition("()")[0] or None, judge))
-    return Wanted(frozenset(names), given)
 
 
 def names_called(test_code: str, entry_point: str | None, judge: str = "function") -> list[str]:

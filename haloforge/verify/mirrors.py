@@ -16,6 +16,7 @@ from collections.abc import Collection
 from pathlib import Path
 
 from haloforge.errors import ResourceError
+from haloforge.store.cache import keep_in_use
 
 MIRRORS = Path("/var/cache/haloforge/tools")
 UNPRIVILEGED = 65534  # nobody, the user of sandboxes if the verifier is root
@@ -62,6 +63,8 @@ def mirror(folder: Path, packages: bool = True, linked: Collection[str] = ()) ->
                 if each == MIRRORS:  # other users of the machine must not get in either
                     os.chown(each, 0, UNPRIVILEGED)
                 each.chmod(0o710 if each == MIRRORS else 0o755)
+            if each == MIRRORS:
+                keep_in_use(MIRRORS)
         with (MIRRORS / ".lock").open("w") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)  # the verifiers of a node start together
             _update(folder, folder, packages, linked)

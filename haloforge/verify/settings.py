@@ -157,7 +157,7 @@ class VerifySettings(Section):
         if self.own() is not None:
             return True
         toolchain = select(self.verifier, problem.language, None)
-        return problem.judge != "compile" and (toolchain is None or bool(toolchain.run))
+        return problem.has_tests and (toolchain is None or bool(toolchain.run))
 
     def runs(self, problem: Problem) -> bool:
         """Whether answers to `problem` are run; False for a custom verifier, which may not."""

@@ -11,11 +11,12 @@ import re
 import shutil
 import sys
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from pathlib import Path
 
 from haloforge.errors import InputError, ResourceError
 from haloforge.schema import digest, digest_of
-from haloforge.store.cache import cache_folder, making
+from haloforge.store.cache import cache_folder, keep_in_use, making
 from haloforge.verify.trees import Tree
 
 PROJECTS, DATABASES, ENVIRONMENTS = "projects", "databases", "environments"
@@ -33,7 +34,8 @@ def is_snapshot(text: str) -> bool:
 def snapshot(kind: str, name: str, write: Callable[[Path], object]) -> Path:
     """The snapshot of this `kind` whose digest is `name`. If it is missing, `write` fills a new
     folder with it."""
-    folder = cache_folder().absolute() / _SNAPSHOTS / kind / name
+    folder = snapshots_folder() / kind / name
+    keep_in_use(snapshots_folder())
     if not folder.is_dir():
         with making(folder) as partial:
             if not folder.is_dir():
@@ -41,7 +43,24 @@ def snapshot(kind: str, name: str, write: Callable[[Path], object]) -> Path:
                 write(partial)
                 _open_to_sandboxes(partial)
                 partial.rename(folder)
+    _note_use(folder)
     return folder
+
+
+def snapshots_folder() -> Path:
+    return cache_folder().absolute() / _SNAPSHOTS
+
+
+def use_marker(folder: Path) -> Path:
+    """The file that is touched when a process first uses this snapshot."""
+    return folder.with_name(f"{folder.name}.lock")
+
+
+@functools.cache
+def _note_use(folder: Path) -> None:
+    keep_in_use(folder.parents[1])
+    with suppress(OSError):  # it may be another user's
+        use_marker(folder).touch()
 
 
 def content_digest(folder: Path, names: Iterable[str]) -> str:
@@ -70,6 +89,8 @@ def here(text: str) -> Path:
     it."""
     path = Path(text)
     if os.access(path, os.R_OK):
+        if is_snapshot(text):
+            _note_use(path)
         return path
 
     def fetch(folder: Path) -> None:

@@ -14,7 +14,7 @@ from haloforge.languages import LANGUAGES
 from haloforge.languages.file import LanguageFile
 from haloforge.languages.language import Compiler, Language
 from haloforge.languages.python import STARTED
-from haloforge.schema import CODE_JUDGES, Problem, digest
+from haloforge.schema import digest
 from haloforge.verify.places import Places, box_python, output_of
 from haloforge.verify.process import STDERR_CAP, RunResult
 from haloforge.verify.spawner import TREE
@@ -159,39 +159,6 @@ def select(
             if row.language == language:
                 return row
     return named[0] if named else None
-
-
-def needed(
-    verifier: str, problem: Problem, places: Places = HERE, files: tuple[LanguageFile, ...] = ()
-) -> Toolchain | None:
-    """The toolchain that a problem needs, None if its answers decide. Raises InputError if its
-    language or judge has none, ResourceError if it is not installed."""
-    name = f"problem {problem.problem_id}"
-    if verifier == AUTO and problem.language and not language_of(problem.language):
-        raise InputError(
-            f"{name}: no toolchain for language '{problem.language}'; "
-            f"known: {', '.join(languages())}; verify.languages adds others"
-        )
-    row = select(verifier, problem.language, None)
-    if row is not None:
-        row = configured(row, files)
-        if (problem.judge == "sql") != (row.language == "sql"):
-            raise InputError(
-                f"{name}: only SQL is judged by judge 'sql', and only by that, with a 'database'"
-            )
-        if problem.judge == "compile" and not (row.compile or row.check):
-            raise InputError(
-                f"{name}: it has no tests, and {row.language} has no 'compile' command"
-            )
-        if problem.judge in CODE_JUDGES and row.language != "python":
-            raise InputError(f"{name}: judge '{problem.judge}' is for Python, not {row.language}")
-        if problem.judge == "program" and row.language != problem.language:
-            raise InputError(
-                f"{name}: its tests are in {problem.language}, but --verifier {verifier} judges "
-                f"{row.language}"
-            )
-        require(row, places)
-    return row
 
 
 @functools.cache

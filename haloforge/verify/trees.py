@@ -32,3 +32,9 @@ def built_files(archive: bytes, max_bytes: int) -> Tree | None:
     except (tarfile.TarError, ValueError):
         return None
     return tree
+
+
+def file_text(tree: Tree, name: str) -> str:
+    """The text of a file, which is empty if the tree has no such file."""
+    content = tree.get(name)
+    return content.decode(errors="surrogateescape") if isinstance(content, bytes) else ""

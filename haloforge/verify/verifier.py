@@ -1,40 +1,36 @@
 """The verifier: turns a completion into a verdict."""
 
 import contextlib
-import json
 import re
 import threading
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from functools import cache, partial
-from importlib import metadata
 from typing import TYPE_CHECKING, Any
 
 from haloforge.errors import InfraError, InputError, ProblemFaultError, ResourceError
-from haloforge.schema import CODE_JUDGES, PROJECT_FIELDS, Outcome, Problem, Verdict
+from haloforge.schema import PROJECT_FIELDS, Outcome, Problem, Verdict
 from haloforge.store.cache import cache_folder
 from haloforge.verify import rewards, toolchains
-from haloforge.verify.answers import describe
-from haloforge.verify.cache import JudgementCache, content_key
+from haloforge.verify.answers import answer_of, describe
+from haloforge.verify.cache import JudgementCache
 from haloforge.verify.extract import (
     MAX_COMPLETION,
-    PLAIN_BUILD,
     Extracted,
-    answer_of,
     as_it_stands,
     is_oversized,
 )
-from haloforge.verify.given import given_helpers
 from haloforge.verify.headers import precompile, show
-from haloforge.verify.judges import Judgement, judge
+from haloforge.verify.judges import Judgement
+from haloforge.verify.kinds import JUDGES, needed
+from haloforge.verify.kinds.base import JUDGED_BY as JUDGED_BY
+from haloforge.verify.kinds.base import Judge, JudgeContext, with_prelude
+from haloforge.verify.kinds.custom import CustomJudge
 from haloforge.verify.own import OwnJudge
 from haloforge.verify.own_sources import OwnSource
 from haloforge.verify.pinning import pinned
-from haloforge.verify.project.judge import Expected, Project
+from haloforge.verify.project.judge import Project
 from haloforge.verify.sandbox import BUBBLEWRAP, UNSAFE, Sandbox
-from haloforge.verify.settings import FLEET, VerifySettings
-from haloforge.verify.sql.judge import judge_sql
-from haloforge.verify.statements import joined
+from haloforge.verify.settings import VerifySettings
 from haloforge.verify.trivial import defines_nothing
 from haloforge.verify.workplaces import Workplace, Workplaces
 
@@ -43,12 +39,6 @@ if TYPE_CHECKING:
 
 ATTEMPTS = 2
 DIAGNOSTICS_BYTES = 4096
-JUDGED_BY = {
-    *("judge", "tests", "limits", "comparison", "float_tolerance", "checker"),
-    *("test_code", "entry_point", "ignore_case", "database", *PROJECT_FIELDS),
-}
-"""The fields of a problem that affect a judgement."""
-_BY_FILES = ("project", "sql")
 _ATTACHED = {*PROJECT_FIELDS, "database", "environment", "reference"}
 _JUDGED = vars(Judgement(Outcome.NO_CODE)).keys() & Verdict.model_fields.keys()
 
@@ -62,9 +52,14 @@ def require_toolchains(verifier: VerifySettings | str, problems: Iterable[Proble
         if verifier == row.name:
             toolchains.require(row, places)
     settings.environment_of()
-    others = (problem for problem in problems if problem.judge != "project")  # it has a runner
-    needed = {toolchains.needed(verifier, each, places, settings.languages) for each in others}
-    return any(row is None or row.language == "cpp" for row in needed)
+    may_be_cpp = False
+    for problem in problems:
+        toolchain = needed(verifier, problem, places, settings.languages)
+        if toolchain is None:
+            may_be_cpp |= not JUDGES[problem.judge].has_files  # each completion decides
+        else:
+            may_be_cpp |= toolchain.language == "cpp"
+    return may_be_cpp
 
 
 class Verifier:
@@ -103,8 +98,7 @@ class Verifier:
             with contextlib.suppress(OSError, ResourceError):  # reported once C++ is needed
                 show(self.sandbox)  # before anything runs, since it restarts the sandbox
         self._workplaces = Workplaces()
-        self._baselines: dict[str, Expected] = {}
-        """The tests that the reference of each project's problem passes, by `_key`."""
+        self._memory: dict[str, Any] = {}
         self._workplace(None)  # a node on which the environment does not work refuses to start
         if may_be_cpp:
             self._precompile()
@@ -119,16 +113,12 @@ class Verifier:
         """Raises InputError or ResourceError if this machine cannot judge answers to `problem`."""
         try:
             [problem] = pinned([problem])
-            place = self._workplace(problem)
-            if problem.judge == "project" and not self.own:
-                Project(problem, place)
-            elif row := not self.own and toolchains.select(toolchains.AUTO, problem.language, None):
-                self.sandbox.require(toolchains.configured(row, self.settings.languages).executable)
+            self._judge_of(problem).check(problem, self._workplace(problem))
         except (InputError, ResourceError) as error:
             raise type(error)(f"problem {problem.problem_id}: {error}") from None
 
     def project(self, problem: Problem) -> Project:
-        """A problem of judge `project`, whose tests can then be run without the cache."""
+        """The project of a problem that has one, to run its tests without the cache."""
         [problem] = pinned([problem])
         return Project(problem, self._workplace(problem))
 
@@ -136,6 +126,9 @@ class Verifier:
         """Ends the programs that are running."""
         self._workplaces.close()
         self.sandbox.close()
+
+    def _judge_of(self, problem: Problem) -> Judge:
+        return CustomJudge(self.own) if self.own else JUDGES[problem.judge]
 
     def _workplace(self, problem: Problem | None) -> Workplace:
         return self._workplaces.of(problem, self.sandbox, self.settings)
@@ -156,8 +149,8 @@ class Verifier:
         problem.
         """
         problem = self._problem(sample)
-        how = self.settings.verifier, self.own is not None
-        answer, text = answer_of(sample, problem, *how), sample.get("completion")
+        verifier, is_custom = self.settings.verifier, self.own is not None
+        answer, text = answer_of(sample, problem, verifier, is_custom), sample.get("completion")
         if is_oversized(sample):
             why = f"the completion is too long; the limit is {MAX_COMPLETION:,} characters"
             text, toolchain, judgement = None, "", Judgement(Outcome.NO_CODE, diagnostics=why)
@@ -167,7 +160,7 @@ class Verifier:
         if self.settings.raw:
             verdict["raw_outcome"] = self._raw(text, problem, answer, judgement)
         program = answer or sample.get("completion") or ""
-        form, trivial = describe(program, problem, judgement.outcome, *how)
+        form, trivial = describe(program, problem, judgement.outcome, verifier, is_custom)
         return verdict | {"program_hash": f"{form:016x}", "trivial": trivial}
 
     def _raw(
@@ -185,7 +178,8 @@ class Verifier:
     def _try(self, answer: Extracted | None, problem: Problem) -> tuple[str, Judgement]:
         """The toolchain's name and the judgement. Failures are retried, except for tests that have
         been broken twice before."""
-        attached = problem.model_dump_json(include=_ATTACHED) if problem.judge in _BY_FILES else ""
+        has_files = JUDGES[problem.judge].has_files
+        attached = problem.model_dump_json(include=_ATTACHED) if has_files else ""
         tests = (problem.problem_id, hash((problem.test_code, problem.checker, attached)))
         outcome, reason = Outcome.PROBLEM_ERROR, self._at_fault.get(tests, "")
         for attempt in range(0 if reason else ATTEMPTS):
@@ -229,7 +223,7 @@ class Verifier:
             "toolchain": toolchain,
             "sandbox_tier": self.sandbox.tier,
         }
-        if problem.judge == "stdio" and not self.own:
+        if self._judge_of(problem).has_stdio_tests:
             fields["tests_total"] = len(problem.tests)
         return Verdict(**fields).model_dump(mode="json")
 
@@ -245,111 +239,30 @@ class Verifier:
         return toolchain, judgement
 
     def _run(self, answer: Extracted, problem: Problem) -> tuple[str, Judgement]:
-        answer = replace(answer, code=_with_prelude(answer.code, problem, answer.language))
+        answer = replace(answer, code=with_prelude(answer.code, problem, answer.language))
         if problem.project or problem.database or problem.environment:
             [problem] = pinned([problem])  # only problems that were made in Python lack snapshots
-        place = self._workplace(problem)
-        sandbox = place.sandbox
-        if self.own:
-            run = partial(self.own.judge, answer.code, problem, sandbox, self.settings)
-            whole = problem.model_dump(mode="json")  # a custom verifier may use any field
-            return self.own.name, self._cached(answer.code, [self.own.name], whole, run, place)
-        if problem.judge == "project":
-            return self._run_project(answer.code, problem, place)
-        toolchain = toolchains.select(self.settings.verifier, problem.language, answer.language)
-        if toolchain is None:
-            return "", Judgement(Outcome.NO_CODE, diagnostics="code in no known language")
-        if toolchain.name == "gcc" and toolchain.language == "cpp":
-            self._precompile()
-        toolchain = toolchains.configured(toolchain, self.settings.languages)
-        if place.environment:
-            toolchain = place.environment.toolchain(toolchain)
-        name = toolchains.version(toolchain, sandbox.places)
-        judged_by = [name, *toolchain.compile, *toolchain.run]
-        if answer.tag == PLAIN_BUILD:
-            judged_by.append(answer.tag)
-        if problem.judge in CODE_JUDGES:
-            judged_by += [_pytest_version(), given_helpers(problem)]
-        run = partial(judge, answer, toolchain, problem, sandbox, self.settings)
-        if problem.judge == "sql":
-            run = partial(judge_sql, answer.code, problem, sandbox, self.settings)
-        fields = problem.model_dump(include=JUDGED_BY)
-        return name, self._cached(answer.code, judged_by, fields, run, place)
-
-    def _run_project(self, code: str, problem: Problem, place: Workplace) -> tuple[str, Judgement]:
-        project = Project(problem, place)
-        reference = problem.reference.get(problem.language or "")
-        fields = problem.model_dump(include={*JUDGED_BY, "prelude"})
-
-        def baseline(solution: str) -> Expected:
-            """The actors of a machine share it through the cache, as the text of a judgement."""
-            key = self._key(solution, [project.version, "baseline"], fields, place)
-            if key not in self._baselines:
-                known = self.cache.get(key) if self.cache else None
-                if known is None:
-                    tests = project.baseline(_with_prelude(solution, problem, problem.language))
-                    known = Judgement(Outcome.PASSED, diagnostics=json.dumps(tests))
-                    if self.cache:
-                        self.cache.put(key, known)
-                self._baselines[key] = json.loads(known.diagnostics)
-            return self._baselines[key]
-
-        def run() -> Judgement:
-            if problem.function:
-                # Its tests were chosen to pass, so only a failure needs a baseline.
-                judgement = project.judge(code)
-                if judgement.compiled and judgement.outcome is not Outcome.PASSED and reference:
-                    baseline(reference)
-                return judgement
-            return project.judge(code, baseline(reference) if reference else None)
-
-        judged_by = [project.version, reference or ""]
-        return project.version, self._cached(code, judged_by, fields, run, place)
-
-    def _key(self, code: str, judged_by: list[str], problem: dict[str, Any], at: Workplace) -> str:
-        return content_key(
-            code.encode(errors="replace").decode(),
-            [*judged_by, at.environment.folder.name if at.environment else ""],
-            problem,
-            self.settings.model_dump(exclude={*FLEET, "cache", "raw", "verifier", "environment"}),
-            self.sandbox.tier,
+        context = JudgeContext(
+            place=self._workplace(problem),
+            cache=self.cache,
+            memory=self._memory,
+            precompile_headers=self._precompile,
         )
-
-    def _cached(
-        self,
-        code: str,
-        judged_by: list[str],
-        problem: dict[str, Any],
-        run: Callable[[], Judgement],
-        place: Workplace,
-    ) -> Judgement:
-        """The cached judgement of the same answer by the same judge, else that of `run`."""
+        trial = self._judge_of(problem).trial(answer, problem, context)
         if self.cache is None:
-            return run()
-        key = self._key(code, judged_by, problem, place)
+            return trial.toolchain, trial.run()
+        key = context.key(answer.code, trial.depends_on)
         judgement = self.cache.get(key)
         if judgement is None:
-            judgement = run()
+            judgement = trial.run()
             judgement = replace(judgement, diagnostics=_clip(judgement.diagnostics))
             if not _MISSING.search(judgement.diagnostics):
                 self.cache.put(key, judgement)
-        return judgement
+        return trial.toolchain, judgement
 
 
 _MISSING = re.compile(r"No module named|No such file or directory|Cannot find module")
 """A package or header that may be installed by the next time."""
-
-
-def _with_prelude(code: str, problem: Problem, language: str | None) -> str:
-    return joined([problem.prelude, code], language or "") if problem.prelude else code
-
-
-@cache
-def _pytest_version() -> str:
-    try:
-        return metadata.version("pytest")
-    except metadata.PackageNotFoundError:  # reported if a test needs it
-        return ""
 
 
 def _clip(text: str) -> str:

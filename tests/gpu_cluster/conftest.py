@@ -3,11 +3,9 @@
 import json
 
 import pytest
-import torch
-from safetensors.torch import load_file, save_file
 
 from tests.gpu_cluster.cluster import gpu_cluster
-from tests.support.builders.tiny import ONE_OR_TWO, make_scripted_model
+from tests.support.builders.tiny import ONE_OR_TWO, make_scripted_model, make_trainable
 from tests.support.servers.object_storage import environment
 
 
@@ -31,12 +29,7 @@ def long_model(factory, *steps):
     ):
         path = folder / f"{name}.json"
         path.write_text(json.dumps(json.loads(path.read_text()) | {key: 32768}))
-    # Equally likely tokens get different output rows, or no gradient could tell them apart.
-    weights = load_file(folder / "model.safetensors")
-    head = weights["lm_head.weight"][:, len(steps) + 1 :]
-    head += 0.01 * torch.randn(head.shape, generator=torch.manual_seed(0))
-    save_file(weights, folder / "model.safetensors", {"format": "pt"})
-    return folder
+    return make_trainable(folder, len(steps) + 1)
 
 
 @pytest.fixture(scope="session")

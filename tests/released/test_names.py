@@ -5,6 +5,8 @@ inside the sandbox are not checked.
 """
 
 import inspect
+import re
+from collections import defaultdict
 from importlib import import_module
 from unittest.mock import patch
 
@@ -76,6 +78,33 @@ def test_a_released_module(line):
         if not there or (bracket and callable(found) and not takes(found, released)):
             lost.append(member)
     assert lost == []
+
+
+@pytest.mark.parametrize("release", RELEASES[1:])
+def test_new_fields_come_after_the_released_ones(release):
+    """Dataclasses and named tuples take their fields by position. The second release reordered
+    eight classes of the first, and both orders cannot hold."""
+    changed = {}
+    for line in recorded(release, "names.txt"):
+        module, fields = line.split()[0], defaultdict(list)
+        for owner, field in re.findall(r" (\w+)\.(\w+):", line):
+            fields[owner].append(field)
+        if module.startswith((*IN_THE_SANDBOX, "haloforge.rewards.verifiers")):
+            continue
+        for owner, released in fields.items():
+            if not keeps_order(getattr(import_module(module), owner), released):
+                changed[f"{module}.{owner}"] = released
+    # The third release has this class in another order than the first two, whose order holds.
+    known = ["haloforge.verify.judges.tests.Report"] if release == "1e24dd42" else []
+    assert [*changed] == known, changed
+
+
+def keeps_order(kind, released):
+    inherited = getattr(kind.__base__, "__match_args__", ())
+    positional = getattr(kind, "__match_args__", ())
+    positional = [name for name in positional if name in released or name not in inherited]
+    kept = [name for name in released if name in positional]
+    return positional[: len(kept)] == kept
 
 
 def test_sampling_takes_the_arguments_that_it_took():

@@ -25,6 +25,20 @@ def test_each_folder_of_tests_is_named_after_a_package():
         assert [folder for folder in folders if not (folder / "__init__.py").is_file()] == []
 
 
+def test_few_modules_compare_the_name_of_a_judge():
+    """All others ask `Task`, or the table in `verify/kinds`."""
+    name = r"""(?:\bjudge|"judge"(?:, "\w+")?[)\]]|_judge\(\w+\))"""
+    compared = rf"{name} (?:[=!]= |(?:not )?in [(_A-Z])"
+    assert matching(ROOT / "haloforge", compared) == [
+        "data/lines.py",
+        "schema.py",
+        "tasks/attached.py",
+        "verify/extract.py",
+        "verify/function/forms.py",
+        "verify/given.py",
+    ]
+
+
 def test_one_module_builds_the_paths_of_cycles():
     built = r"""(?:cycle|attempt)_(?:[{*(%]|["'] *\+)"""
     assert matching(ROOT / "haloforge", built) == ["store/layout.py"]

@@ -9,7 +9,7 @@ from haloforge.schema import UNSCORED, Problem
 from haloforge.store.judged import is_solved
 from haloforge.store.problems_table import asked
 from haloforge.store.shards import Judged, read_judged
-from haloforge.verify.extract import answer_of
+from haloforge.verify.answers import answer_of
 from haloforge.verify.settings import VerifySettings
 
 _MOST = 1_500  # characters of a text

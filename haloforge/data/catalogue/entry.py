@@ -11,10 +11,10 @@ from haloforge.errors import InputError
 from haloforge.files.jsonl import first_fault
 from haloforge.files.rows import Row
 from haloforge.files.specs import read_spec, yaml_text
-from haloforge.schema import CODE_JUDGES
 from haloforge.tasks.forms.adapter import names_in, no_problem
 from haloforge.tasks.problems import parse_problem
 from haloforge.tasks.showing import hidden_names
+from haloforge.tasks.task import Task
 from haloforge.verify.extract import names_called
 
 _WRONG_TYPE = (AttributeError, TypeError, ValueError, KeyError, OverflowError, RecursionError)
@@ -166,10 +166,10 @@ def _checked(fields: dict[str, Any], place: str, strict: bool) -> dict[str, Any]
     """The fields of a valid problem, or why it is left out; if `strict`, InputError is raised."""
     try:
         problem = parse_problem(fields, place)
-        if problem.judge in CODE_JUDGES and problem.test_code:
-            shown = "\n".join(turn["content"] for turn in problem.turns()) + (problem.prefix or "")
+        task = Task(problem)
+        if task.judge.has_python_tests and problem.test_code:
             names = names_called(problem.test_code, problem.entry_point, problem.judge)
-            if hidden := hidden_names(shown, names):
+            if hidden := hidden_names(task.prompt.text, names):
                 return LeftOut(f"its prompt hides '{hidden[0]}', which its tests call")
     except InputError as error:
         if strict:

@@ -13,6 +13,7 @@ from haloforge.data.validate.probes import probes as constant_programs
 from haloforge.data.validate.rows import Kind, Reporter
 from haloforge.files.jsonl import write_jsonl
 from haloforge.schema import Problem
+from haloforge.tasks.task import Task
 
 TRIVIAL = "trivial"
 Judge = Callable[[Sequence[str], npt.NDArray[np.int64], Reporter], int]
@@ -62,5 +63,5 @@ def failures(path: Path, rows: int, judge: Judge) -> dict[int, Rejected]:
 def probes(problem: Problem) -> Iterator[Program]:
     """A description, the language and the code of each probe."""
     yield from constant_programs(problem)
-    if problem.judge == "stdio":
+    if Task(problem).judge.has_stdio_tests:
         yield "a program that prints what it reads", "python", _ECHO

@@ -14,7 +14,7 @@ from haloforge.data.generate.slots import Slot
 from haloforge.data.generate.topic import Topic
 from haloforge.errors import InputError
 from haloforge.files.rows import Row
-from haloforge.schema import CODE_JUDGES, UNPARSED, Problem
+from haloforge.schema import UNPARSED, Problem
 from haloforge.tasks.chat import MARKS
 from haloforge.tasks.forms.fields import cases
 from haloforge.tasks.forms.problem import showing_problem
@@ -22,6 +22,7 @@ from haloforge.tasks.problems import asked_in
 from haloforge.tasks.sft import reference_conversations
 from haloforge.verify.blocks import answer_text, blocks
 from haloforge.verify.extract import extract
+from haloforge.verify.kinds import JUDGES
 from haloforge.verify.normalise import normalise
 
 SECTIONS = ("problem", "tests", "solution")
@@ -168,10 +169,10 @@ def _lines_of(text: str) -> str:
 
 def _tests(section: Any, topic: Topic) -> dict[str, Any]:
     """The problem's fields that hold its tests."""
-    if topic.judge == "stdio":
+    if JUDGES[topic.judge].has_stdio_tests:
         return {"tests": _pairs(section, topic.tests)}
     code = _code(section, topic.language, "tests")
-    if topic.judge in CODE_JUDGES and (count := _checks(code)) < topic.tests:
+    if JUDGES[topic.judge].has_python_tests and (count := _checks(code)) < topic.tests:
         raise _UnfitError("few_tests", f"it has {count} checks; expected {topic.tests}")
     return {"test_code": code}
 

@@ -14,9 +14,10 @@ from haloforge.errors import InputError
 from haloforge.files.jsonl import first_fault
 from haloforge.files.specs import OWN, read_spec, yaml_text
 from haloforge.languages import LANGUAGES
-from haloforge.schema import CODE_JUDGES, digest
+from haloforge.schema import digest
 from haloforge.tasks.forms.adapter import LanguageName
 from haloforge.tasks.keys import encodable
+from haloforge.verify.kinds import JUDGES
 from haloforge.verify.normalise import without_comments
 
 Line = Annotated[str, Field(min_length=1)]
@@ -77,10 +78,10 @@ class Topic(BaseModel, extra="forbid", frozen=True):
 
     @model_validator(mode="after")
     def _judged_in(self) -> "Topic":
-        if self.judge in CODE_JUDGES and self.language != "python":
+        if JUDGES[self.judge].has_python_tests and self.language != "python":
             raise ValueError(f"field 'judge': '{self.judge}' is for language python")
         # Java's tests would stand in a class that the solution leaves open.
-        if self.judge == "program" and not LANGUAGES[self.language].test_form:
+        if JUDGES[self.judge].appends_tests and not LANGUAGES[self.language].test_form:
             known = ", ".join(name for name, each in LANGUAGES.items() if each.test_form)
             raise ValueError(f"field 'judge': 'program' is for languages {known}")
         return self

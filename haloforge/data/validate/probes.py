@@ -11,7 +11,8 @@ from collections.abc import Iterator
 from contextlib import suppress
 
 from haloforge.languages import LANGUAGES
-from haloforge.schema import CODE_JUDGES, UNPARSED, Problem, digest
+from haloforge.schema import UNPARSED, Problem, digest
+from haloforge.tasks.task import Task
 from haloforge.tasks.visible import stored_calls
 from haloforge.verify.extract import names_called
 
@@ -63,20 +64,21 @@ _IDLE = re.compile(
 
 def probes(problem: Problem) -> Iterator[Program]:
     """The empty program and the constant programs for a problem with tests."""
-    if problem.judge == "stdio":
+    judge = Task(problem).judge
+    if judge.has_stdio_tests:
         # In Python for every language: only the output is judged.
         first = problem.tests[0].stdout
         if problem.checker or not first.strip():
             yield EMPTY, "python", _EMPTY_PYTHON
         code = f"import sys\nsys.stdout.buffer.write({first.encode()!r})\n"
         yield "a program that prints what the first one expects", "python", code
-    elif problem.judge in CODE_JUDGES:
+    elif judge.has_python_tests:
         yield EMPTY, "python", _EMPTY_PYTHON
         solution = problem.reference.get("python") or _outline(problem)
         for value in _constants(problem.test_code or ""):
             if (stub := _stub(solution, value)) is not None:
                 yield f"functions that return {ast.unparse(value):.40}", "python", stub
-    elif problem.judge == "program":
+    elif judge.appends_tests:
         language = str(problem.language)
         yield EMPTY, language, LANGUAGES[language].empty
         yield from _stubs_with_braces(problem, language)
@@ -86,7 +88,7 @@ def mutants(problem: Problem) -> Iterator[Program]:
     """At most MUTANTS mutants of the problem's first reference; always the same ones."""
     known = [name for name in problem.reference if name in LANGUAGES]
     language = problem.language if problem.language in known else next(iter(known), None)
-    if language is None or problem.judge == "compile":
+    if language is None or not problem.has_tests:
         return
     code = problem.reference[language]
     bare = LANGUAGES[language].masked(code)

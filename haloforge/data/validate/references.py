@@ -15,10 +15,11 @@ from haloforge.data.validate.rows import Kind, Reporter
 from haloforge.files.jsonl import first_fault
 from haloforge.files.rows import without_nulls
 from haloforge.files.streams import read_file
-from haloforge.schema import CODE_JUDGES, Outcome, Problem
+from haloforge.schema import Outcome, Problem
 from haloforge.store.judged import is_solved
 from haloforge.tasks.conversations import own_form, parse_row
 from haloforge.tasks.forms.own import problem_in
+from haloforge.tasks.task import Task
 from haloforge.verify.references import reference_settings
 from haloforge.verify.toolchains import language_of
 
@@ -152,10 +153,8 @@ def variant_in(problem: Problem, language: str, own: bool) -> Problem | str:
     if not own:
         if known is None:
             return f"no toolchain for language '{language}'"
-        if problem.judge in CODE_JUDGES and known != "python":
-            return f"judge '{problem.judge}' is for Python"
-        if problem.judge == "program" and known != language_of(problem.language or ""):
-            return f"its tests are in {problem.language}"
+        if fault := Task(problem).judge.language_fault(problem, known):
+            return fault
     fields = problem.model_dump(exclude_unset=True) | {"language": known or language}
     try:
         return Problem.model_validate(fields)

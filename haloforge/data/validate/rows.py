@@ -17,6 +17,7 @@ from haloforge.tasks.forms.own import problem_in
 from haloforge.tasks.keys import digest64
 from haloforge.tasks.problems import is_answered, parse_problem
 from haloforge.tasks.sft import check_messages
+from haloforge.tasks.task import Task
 from haloforge.verify.extract import extract
 
 Purpose = Literal["sft", "problems"]
@@ -154,7 +155,7 @@ def _problem(row: dict[str, Any], place: str) -> Checked:
             check_messages(problem.messages, place)
     except InputError as error:
         return Checked([(Kind.SCHEMA, _reason(error, place))], asked=True)
-    turns = [{"role": "user", "content": problem.prefix}] if problem.prefix else problem.turns()
+    turns = Task(problem).prompt.turns
     return Checked(
         faults=_turn_faults(turns, "user"),
         turns=turns,

@@ -102,6 +102,12 @@ def _sampling(run: Run) -> str | None:
         "max tokens": rollout.get("max_tokens"),
         "seed": run.settings.get("seed"),
     }
+    if run.kind == "benchmark":  # its own settings, a protocol or a server may replace those
+        if not run.results:
+            return None
+        used = next(iter(run.results.values())).settings
+        values["temperature"] = used.temperature_text
+        values["max tokens"] = None if "max_tokens" in used.by_server else used.max_tokens
     return ", ".join(f"{name} {value}" for name, value in values.items() if value is not None)
 
 

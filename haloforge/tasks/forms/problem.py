@@ -23,6 +23,8 @@ from haloforge.tasks.forms.fields import judge_in, text, unpacked, wrong
 from haloforge.tasks.forms.verl import PRELUDE, SHAPES, without_verl
 from haloforge.tasks.parsing import is_answered, parse_problem
 from haloforge.tasks.showing import with_names_shown
+from haloforge.tasks.task import Task
+from haloforge.verify.kinds import judge_named
 from haloforge.verify.toolchains import language_of
 
 
@@ -46,14 +48,15 @@ def adapt_problem(row: Row, options: LanguageOptions) -> Adapted:
                 answer = conversation_of(Row(fields, row.place))
     if options.language:
         fields.setdefault("language", options.language)
-    if "reference" in fields and implied_judge(fields) not in ("project", "sql"):
+    if "reference" in fields and not judge_named(implied_judge(fields)).has_files:
         fields["reference"] = _reference(row, fields)
     if "problem_id" not in fields and isinstance(asked := fields.get("prompt"), str):
         fields.setdefault("group", digest(asked.strip(), None))  # that of the same row as SFT's
     problem = showing_problem(fields, row.place)
     code = problem.reference.get(problem.language or "")
-    if answer is None and code and problem.prefix is None:
-        whole = code if len(problem.solution_files) > 1 else fenced(code, problem.language)
+    task = Task(problem)
+    if answer is None and code and task.prompt.is_chat:
+        whole = fenced(code, problem.language) if task.format.is_one_block else code
         solution = {"role": "assistant", "content": whole}
         answer = [*problem.turns(), solution]
     return Adapted(

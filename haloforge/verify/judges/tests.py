@@ -74,12 +74,12 @@ class Report:
     alive: bool = False
     end: bool = False
     broken: str | None = None
-    needs_pytest: bool = False
-    script: bool = False
     passed: int = 0
-    skipped: int = 0
     failures: dict[Outcome, str] = field(default_factory=dict)
     """The first reason for each outcome."""
+    needs_pytest: bool = False
+    script: bool = False
+    skipped: int = 0
 
     def read(self, printed: bytes) -> "Report":
         for line in printed.split(b"\n")[:-1]:  # a kill may leave half a line at the end

@@ -11,11 +11,11 @@ import secrets
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
-from textwrap import dedent, indent
 
-from haloforge.errors import AT_FAULT, InputError, ProblemFaultError, unrunnable
+from haloforge.errors import AT_FAULT, ProblemFaultError, unrunnable
 from haloforge.schema import Outcome, Problem
 from haloforge.verify.answer_files import files_of
+from haloforge.verify.formats import format_of
 from haloforge.verify.judges.judgement import Judgement, failure, is_lasting
 from haloforge.verify.judges.needs import missing_library
 from haloforge.verify.limits import MIB, BoxLimits, run_limits
@@ -25,9 +25,8 @@ from haloforge.verify.project.python import as_project
 from haloforge.verify.project.runner import TestResult
 from haloforge.verify.snapshots import project_tree
 from haloforge.verify.spawner import FIXED_TREE
-from haloforge.verify.splicing.functions import decoded, has_function
-from haloforge.verify.splicing.splice import NoFunctionError, with_function
-from haloforge.verify.trees import Tree, packed
+from haloforge.verify.splicing.splice import NoFunctionError
+from haloforge.verify.trees import Tree, file_text, packed
 from haloforge.verify.workplaces import Workplace
 
 OPEN_FILES = 256
@@ -64,16 +63,8 @@ class Project:
         self._tree: Tree = {**(project_tree(problem.project) if problem.project else {}), **given}
         self._runner, self._arguments = runner_of(problem.test_command, self._tree)
         self.version = self._runner.require(place)
-        if problem.function:
-            where = problem.solution_files[0]
-            if not has_function(_source(self._tree, where), problem.function):
-                raise InputError(f"field 'function': {where} defines no {problem.function}")
-        elif problem.placeholder is None:
-            for name in problem.solution_files:
-                self._tree.pop(name, None)  # it may be the original solution
-        elif _text(self._tree, problem.solution_files[0]).count(problem.placeholder) != 1:
-            where = problem.solution_files[0]
-            raise InputError(f"field 'placeholder': expected it exactly once in {where}")
+        self._format = format_of(problem)
+        self._format.prepare(self._tree)
 
     def judge(self, code: str, expected: Expected | None = None) -> Judgement:
         """The judgement of `code`. `expected` is the reference's `baseline`; without one all tests
@@ -110,15 +101,11 @@ class Project:
         wall_ms, lasting = run.result.wall_ms, run.lasting and outcome is not Outcome.PROBLEM_ERROR
         if outcome is Outcome.PASSED:
             second = run if once else self.run(solution, token)
-            if once:
-                ended = {name: True for name in passed if token in run.tests[name].message}
-            else:
+            if not once:
                 wall_ms, lasting = wall_ms + second.result.wall_ms, lasting and second.lasting
-                ended = {n: token in second.tests[n].message for n in second.named("failed")}
             if expected is None:
                 expected = dict.fromkeys(passed, once and not may_skip)
-            needed = [name for name, is_marked in expected.items() if is_marked]
-            if ended and all(ended.values()) and ended.keys() >= {*needed}:
+            if ended := self._reached_their_end(second, token, expected):
                 passed = {name: name in ended for name in passed}
             else:
                 over = second.result.killed and failure(second.result)
@@ -134,6 +121,15 @@ class Project:
             lasting=lasting,
         )
         return judgement, passed
+
+    def _reached_their_end(self, run: Run, token: str, expected: Expected) -> set[str]:
+        """The tests that report the token. It is empty if one that must report it does not."""
+        reporting = run.named("passed" if self._runner.runs_once else "failed")
+        ended = {name for name in reporting if token in run.tests[name].message}
+        needed = {name for name, is_marked in expected.items() if is_marked}
+        if not self._runner.runs_once:  # a test that has passed can only fail with the token now
+            needed.update(reporting)
+        return ended if ended >= needed else set()
 
     def _outcome(self, run: Run, wanted: list[str]) -> tuple[Outcome, str]:
         ended = failure(run.result)
@@ -161,9 +157,11 @@ class Project:
         messages = "\n".join([run.output, *(test.message for test in run.tests.values())])
         if not re.search(r"(?i)module|package|crate|import", messages):
             return ""
-        name = missing_library(messages, "\n".join(_text(self._tree, name) for name in self._tree))
+        name = missing_library(
+            messages, "\n".join(file_text(self._tree, name) for name in self._tree)
+        )
         own = " ".join(
-            [*self._tree, *self._problem.solution_files, _text(self._tree, "Cargo.toml")]
+            [*self._tree, *self._problem.solution_files, file_text(self._tree, "Cargo.toml")]
         )
         stem = re.escape(name.strip("./").rpartition("/")[2].partition(".")[0]).replace("_", "[_-]")
         return "" if re.search(rf"\b{stem}\b", own) else name
@@ -172,12 +170,8 @@ class Project:
         """One run of the tests with this code for each solution file."""
         tree = self._marked(token) if token and not self._runner.runs_once else dict(self._tree)
         for name, code in solution.items():
-            code = self._runner.without_tests(code)
-            if placeholder := self._problem.placeholder:
-                code = _filled(_text(tree, name), placeholder, code)
-            elif function := self._problem.function:
-                code = with_function(_source(tree, name), function, code)
-            tree[name] = code.encode(errors="replace")
+            text = self._format.changed_file(tree, name, self._runner.without_tests(code))
+            tree[name] = text.encode(errors="replace")
         launch = self._runner.launch(self._arguments, tree, [*solution], self._place, token)
         files = {**launch.files, FIXED_TREE: packed(launch.tree)}
         size = sum(map(len, files.values())) + _PAGE * len(launch.tree)
@@ -192,7 +186,8 @@ class Project:
     def _marked(self, token: str) -> Tree:
         tree = dict(self._tree)
         for name in tree:
-            if (marked := self._runner.marked(name, text := _text(tree, name), token)) != text:
+            text = file_text(tree, name)
+            if (marked := self._runner.marked(name, text, token)) != text:
                 tree[name] = marked.encode(errors="surrogateescape")
         return tree
 
@@ -213,21 +208,3 @@ class Project:
             open_files=OPEN_FILES,
             writes=True,
         )
-
-
-def _text(tree: Tree, name: str) -> str:
-    content = tree.get(name)
-    return content.decode(errors="surrogateescape") if isinstance(content, bytes) else ""
-
-
-def _source(tree: Tree, name: str) -> str:
-    content = tree.get(name)
-    return decoded(content) if isinstance(content, bytes) else ""
-
-
-def _filled(text: str, placeholder: str, code: str) -> str:
-    """`text` with `code` in place of the placeholder, indented like that if it begins a line."""
-    before, _, after = text.partition(placeholder)
-    margin = before.rpartition("\n")[2]
-    code = dedent(code).strip("\n")
-    return before + (code if margin.strip() else indent(code, margin).removeprefix(margin)) + after

@@ -80,27 +80,45 @@ def make_scripted_model(folder, *steps):
     belongs to, and the head reads the next step from that. Any other token is less likely than
     1e-12, which leaves room for what a short training or a small adapter changes.
     """
+    choices = [[step] if isinstance(step, str) else step for step in steps]
+    return make_chain_model(folder, [*zip([[], *choices], [*choices, []], strict=True)])
+
+
+def make_chain_model(folder, states, template=CHATML_TEMPLATE):
+    """A scripted model with branches. Each state has the texts that lead to it, and those that may
+    follow; the model stops if there are none. All other tokens lead to the first state."""
     import torch
     from transformers import AutoModelForCausalLM, AutoTokenizer
 
     make_tiny_model(folder)
     tokenizer = AutoTokenizer.from_pretrained(folder)
-    choices = [[step] if isinstance(step, str) else step for step in steps]
-    texts = [text for each in choices for text in each]
+    tokenizer.chat_template = template
+    texts = [text for leading, _ in states for text in leading]
     assert tokenizer.add_tokens(texts) == len(texts) and min(map(len, texts)) > 1, texts
-    tokens = [tokenizer.convert_tokens_to_ids(each) for each in choices]
     model = AutoModelForCausalLM.from_pretrained(folder, dtype=torch.float32)
     model.resize_token_embeddings(-(-len(tokenizer) // 64) * 64, mean_resizing=False)
     embedding, head = model.get_input_embeddings().weight, model.get_output_embeddings().weight
     with torch.no_grad():
-        states = len(steps) + 1  # the first is that of all tokens of a prompt
-        embedding[:, :states], embedding[:, 0] = 0, _STATE
-        head[:, :states] = 0
-        for step, following in enumerate([*tokens, [tokenizer.eos_token_id]]):
-            head[following] = 0
-            head[following, step] = _LOGIT / 8  # the last norm scales a state to 8
-            if step < len(steps):
-                embedding[following, 0], embedding[following, step + 1] = 0, _STATE
+        embedding[:, : len(states)], embedding[:, 0] = 0, _STATE
+        head[:, : len(states)] = 0
+        for state, pair in enumerate(states):
+            leading, following = map(tokenizer.convert_tokens_to_ids, pair)
+            following = following or [tokenizer.eos_token_id]
+            embedding[leading, 0], embedding[leading, state] = 0, _STATE
+            head[following, len(states) :] = 0
+            head[following, state] = _LOGIT / 8  # the last norm scales a state to 8
     model.to(torch.bfloat16).save_pretrained(folder)
     tokenizer.save_pretrained(folder)
+    return folder
+
+
+def make_trainable(folder, num_states):
+    """Gives equally likely tokens different output rows, or no gradient could tell them apart."""
+    import torch
+    from safetensors.torch import load_file, save_file
+
+    weights = load_file(folder / "model.safetensors")
+    head = weights["lm_head.weight"][:, num_states:]
+    head += 0.01 * torch.randn(head.shape, generator=torch.manual_seed(0))
+    save_file(weights, folder / "model.safetensors", {"format": "pt"})
     return folder

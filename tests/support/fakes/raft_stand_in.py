@@ -5,7 +5,6 @@ import time
 from itertools import product
 from pathlib import Path
 from threading import current_thread, main_thread
-from types import SimpleNamespace
 from typing import NamedTuple
 
 import pytest
@@ -16,8 +15,9 @@ from haloforge.errors import InfraError
 from haloforge.model.adapter import AdapterInfo, finish_training
 from haloforge.model.policy import resolve_policy
 from haloforge.raft import cycle as loop
-from haloforge.raft import held_out, rollouts
+from haloforge.raft import held_out, phases, rollouts
 from haloforge.raft.held_out import HeldOut
+from haloforge.raft.schedule import CycleSchedule
 from haloforge.runtime import staying
 from haloforge.store.layout import METRICS, STATISTICS
 from haloforge.store.run import write_atomic
@@ -130,9 +130,9 @@ class Run:
             self.meets[cycle].wait(10)
         if cycle == self.dies_in:
             raise InfraError("the workers died")
-        answers = [row["messages"][-1]["content"] for row in rows]
+        answers = [row.messages[-1]["content"] for row in rows]
         before, after = told["optimizer"] or (None, None)
-        how = settings.learning_rate, answers, [row.get("batch") for row in rows], before
+        how = settings.learning_rate, answers, [row.batch for row in rows], before
         self.trained.append(Training(cycle, policy.digest, *how))
         if after:
             after.mkdir(exist_ok=True)
@@ -163,19 +163,14 @@ class Run:
 
 def beginning(tmp_path, monkeypatch):
     """Makes a run with these scores. Selection is a task of Ray's else; here it is a call."""
-    task = SimpleNamespace(
-        get_runtime_context=lambda: SimpleNamespace(get_node_id=lambda: "0" * 56),
-        remote=lambda **options: lambda function: SimpleNamespace(remote=function),
-    )
     monkeypatch.setenv("HALOFORGE_CACHE", str(tmp_path / "cache"))
-    monkeypatch.setattr(loop, "ray", task)
+    monkeypatch.setattr(CycleSchedule, "selects_in_driver", True)
     monkeypatch.setattr(staying, "alive_nodes", list)
-    monkeypatch.setattr(loop, "call", lambda results, failed: results)
 
     def begin(*scores, **given):
         run = Run(tmp_path, scores, **given)
         monkeypatch.setattr(rollouts, "draw_and_judge", run.draw_and_judge)
-        monkeypatch.setattr(loop, "update_policy", run.update_policy)
+        monkeypatch.setattr(phases, "update_policy", run.update_policy)
         monkeypatch.setattr(held_out, "benchmark", run.benchmark)
         return run
 

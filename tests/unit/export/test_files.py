@@ -120,7 +120,8 @@ def test_a_file_that_is_there_stays(adapter, tmp_path):
         exported(adapter, tmp_path / "m.gguf")
 
 
-def test_a_licence_that_cannot_be_fetched_is_named(tiny_model, capsys):
+def test_a_licence_that_cannot_be_fetched_is_named(tiny_model, capsys, monkeypatch):
+    monkeypatch.setattr("time.sleep", lambda seconds: None)  # between the hub client's retries
     base = Base("me/base", "me/base", tiny_model, "0" * 40)  # tests cannot reach the hub
     assert licence_text(Policy("me/base", base, None, base.digest)) == ""
     assert "the licence files of me/base could not be fetched" in capsys.readouterr().err

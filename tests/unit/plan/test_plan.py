@@ -52,7 +52,9 @@ def test_the_forms_that_come_along_have_as_many_parameters_as_the_weights(name):
     assert shape_of(settings("train.use_lora=false", model=name)).parameters == PUBLISHED[name]
 
 
-def test_a_node_needs_memory_for_a_teacher_but_not_for_training_it():
+def test_a_node_needs_memory_for_a_teacher_but_not_for_training_it(monkeypatch):
+    monkeypatch.setattr("haloforge.rollout.engine.cpu_has_bf16", lambda: True)
+
     def misfits(memory_gb):
         short = settings(
             f"raft.teacher={SEVEN}", "raft.problems_per_cycle=16", model="smollm2-135m"

@@ -4,9 +4,10 @@ import json
 
 import pytest
 
+from haloforge.benchmark.scoring import score
 from haloforge.config import load_settings
 from haloforge.raft.held_out import eval_settings
-from tests.support.builders.results import POLICY, passing
+from tests.support.builders.results import POLICY, judged, passing, problems
 from tests.support.fakes.raft_stand_in import watched
 
 
@@ -66,3 +67,15 @@ def test_cycles_are_scored_by_the_benchmark_s_settings():
     found = eval_settings(load_settings(None, flags)).benchmark
     assert (found.prompts, found.samples, found.temperature) == ("x.jsonl", 4, 0.3)
     assert (found.k, found.limit) == ((1,), None)
+
+
+def test_without_tests_programs_that_do_nothing_make_no_best_cycle(tmp_path, monkeypatch):
+    untested = problems(1, judge="compile", tests=[])
+    honest = [judged(0, 0, "compiled"), judged(0, 1, "compile_error")]
+    trivial = [judged(0, n, "compiled", "```cpp\nint main() {}\n```") for n in (0, 1)]
+    settings = load_settings(None, {"benchmark.samples": 2, "benchmark.k": [1]})
+    results = [score(POLICY, untested, rows, settings) for rows in (honest, trivial)]
+    watch, _ = watched(tmp_path, results, monkeypatch)
+    for cycle in (0, 1):
+        watch.score(POLICY, cycle)
+    assert (watch.best.cycle, watch.best.measure) == (0, "nontrivial_rate")

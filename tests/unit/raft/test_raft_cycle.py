@@ -10,9 +10,10 @@ from haloforge.config import load_settings
 from haloforge.errors import InputError
 from haloforge.model.bases import Base
 from haloforge.model.policy import Policy
-from haloforge.raft.cycle import _Run
 from haloforge.raft.difficulty import PASS_RATES, record_rates
-from haloforge.raft.select import select
+from haloforge.raft.opening import Opened
+from haloforge.raft.resuming import ActiveRun
+from haloforge.raft.schedule import CycleSchedule
 from haloforge.raft.training_set import TrainingSet
 from haloforge.tasks.asking import with_language_told
 from tests.support.builders.raft_runs import Row, problem, write_cycle
@@ -25,11 +26,11 @@ POLICY = Policy("p", Base("p", "p", Path("p"), "p"), None, "p")
 def selection_in_this_process(monkeypatch):
     """It is a task of Ray else."""
 
-    def selected(run, cycle):
-        settings = run.session.settings
-        return select(run.output, cycle, run.problems, run.rules, settings.verify, settings.seed)
+    monkeypatch.setattr(CycleSchedule, "selects_in_driver", True)
 
-    monkeypatch.setattr(_Run, "_select", selected)
+
+def first_cycle(run):
+    return next(ActiveRun(run, POLICY).remaining_cycles())
 
 
 def opened(folder, **raft):
@@ -41,7 +42,7 @@ def opened(folder, **raft):
     session = FakeSession(
         settings=settings,
     )
-    return _Run.open(session, POLICY, folder / "run", fresh=False)
+    return Opened.open(session, POLICY, folder / "run", fresh=False)
 
 
 def test_what_is_always_solved_rests(tmp_path, capsys):
@@ -49,7 +50,7 @@ def test_what_is_always_solved_rests(tmp_path, capsys):
     assert [each.problem_id for each in run.plan(1).problems] == ["easy", "some"]
     rows = [Row("easy", 0, 1.0), Row("easy", 1, 1.0), Row("some", 0, 1.0), Row("some", 1, 0.0)]
     write_cycle(run.output, 1, rows)
-    selection = run.keep_best(POLICY, 1)
+    selection = first_cycle(run).select()
     assert len(TrainingSet(selection.path, run.problems, None)) == selection.rows == 2
     capsys.readouterr()
     assert [each.problem_id for each in run.plan(2).problems] == ["some"]
@@ -64,7 +65,7 @@ def test_what_is_always_solved_rests(tmp_path, capsys):
 def test_a_spoilt_pass_rate_does_not_stop_the_run(tmp_path, capsys):
     run = opened(tmp_path, curriculum="historical")
     write_cycle(run.output, 1, [Row("easy", 0, 1.0), Row("some", 0, 1.0)])
-    run.keep_best(POLICY, 1)
+    first_cycle(run).select()
     path = run.output / "pass_rates.jsonl"
     path.write_text(path.read_text()[:-20])
     again = opened(tmp_path, curriculum="historical")
@@ -76,7 +77,7 @@ def test_a_spoilt_pass_rate_does_not_stop_the_run(tmp_path, capsys):
 def test_a_cycle_with_few_steps_says_so(tmp_path, capsys):
     run = opened(tmp_path)
     write_cycle(run.output, 1, [Row("easy", 0, 1.0), Row("some", 0, 1.0)])
-    run.keep_best(POLICY, 1)
+    first_cycle(run).select()
     said = " ".join(capsys.readouterr().err.split())
     assert "raft cycle 1: warning: training makes only 3 steps, too few to learn" in said
 

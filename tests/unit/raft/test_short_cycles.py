@@ -21,6 +21,7 @@ from haloforge.store.layout import OPTIMIZER, CycleFolder
 from haloforge.store.shards import committed_keys
 from haloforge.train.plan import learning_rate
 from haloforge.train.settings import TrainSettings
+from tests.support.builders import raft_runs
 from tests.support.builders.raft_runs import problem
 from tests.support.fakes.raft_stand_in import beginning, said
 
@@ -219,3 +220,14 @@ def test_a_deleted_optimizer_gets_a_warning(run, capsys):
 def test_a_setting_without_effect_is_refused(given, message):
     with pytest.raises(InputError, match=message):
         RaftSettings(**given)
+
+
+def test_a_cycle_whose_completions_are_all_empty_is_skipped(run, monkeypatch):
+    def empty_in_cycle_1(row, cycle, stored=raft_runs.stored):
+        sample, verdict = stored(row, cycle)
+        return sample | {"completion": "", "token_ids": []} if cycle == 1 else sample, verdict
+
+    monkeypatch.setattr(raft_runs, "stored", empty_in_cycle_1)
+    run.go(cycles=2, problems_per_cycle=2, objective="grpo")
+    assert [training.cycle for training in run.trained] == [2]
+    assert run.records[0]["selection"]["dropped"] == {"empty": 8}

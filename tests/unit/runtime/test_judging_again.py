@@ -5,8 +5,8 @@ from ray import cloudpickle
 
 from haloforge.errors import InfraError
 from haloforge.runtime import judging
+from haloforge.runtime.committing import judge_again
 from haloforge.runtime.judging import ProcessDiedError
-from haloforge.runtime.sampling import judge_again
 from haloforge.schema import Outcome
 from haloforge.store.shards import ShardWriter, read_judged
 from tests.support.builders.raft_runs import Row, stored, write_cycle

@@ -116,3 +116,11 @@ def test_a_quantised_base_is_sampled_from_but_not_trained(tiny_model, tmp_path):
     check(tmp_path, [LAPTOP], "engines")
     with pytest.raises(InputError, match=r"is quantised \(awq\): it can be sampled from, but"):
         check(tmp_path, [LAPTOP], "trainers")
+
+
+def test_a_cpu_without_bf16_needs_the_memory_of_fp32(tmp_path, monkeypatch):
+    base, node = shipped_model(tmp_path, "Qwen/Qwen2.5-Coder-7B"), Node(4, 0, 24, 0)
+    monkeypatch.setattr("haloforge.rollout.engine.cpu_has_bf16", lambda: False)
+    check(base, [node], "engines", "rollout.upcast_on_cpu=false")
+    with pytest.raises(ResourceError, match=r"engines' weights 28\.4"):
+        check(base, [node], "engines")

@@ -7,10 +7,11 @@ import pytest
 from haloforge.config import load_settings
 from haloforge.errors import InfraError
 from haloforge.rollout.settings import sampling_of
-from haloforge.runtime import coordinators, prompts, repairing, sampling
+from haloforge.runtime import committing, coordinators, prompts, repairing, sampling
 from haloforge.schema import Outcome
 from haloforge.store.repairs import REPAIRS, attempt_folder, read_repairs
 from haloforge.store.shards import read_judged
+from haloforge.tasks import chat
 from tests.support.builders.raft_runs import Row, problem, stored, tables
 from tests.support.builders.results import POLICY
 from tests.support.fakes.session import FakeSession
@@ -44,7 +45,8 @@ class Machine:
             "judge_each": self.judged_again,
         }
         for name, value in stand_ins.items():
-            monkeypatch.setattr(prompts if hasattr(prompts, name) else sampling, name, value)
+            module = next(each for each in (prompts, committing, chat) if hasattr(each, name))
+            monkeypatch.setattr(module, name, value)
         for name, value in {
             "ray": stand_ins["ray"],
             "rollout_stage": lambda numbers, pool, requests, *others, stay: (numbers, requests),

@@ -124,3 +124,21 @@ def test_seeds_go_below_an_address(tmp_path, monkeypatch):
         "runs/study/seed_0",
         "runs/study/seed_1",
     ]
+
+
+@pytest.mark.parametrize(
+    ("output", "expected"), [("mine", "mine/results"), ("s3://b/a?region=x", "runs/b/a/results")]
+)
+def test_results_follow_the_output_by_default(output, expected, monkeypatch):
+    def stop(runs, results, fresh):
+        raise HaloforgeError(str(results))
+
+    monkeypatch.setattr(module, "study", stop)
+    with pytest.raises(HaloforgeError, match=f"^{expected}$"):
+        study_command.main(["--output", output], standalone_mode=False)
+
+
+def test_seeds_of_different_bases_are_refused():
+    records = [record(n, [0.0] * 20, [0.0] * 20) | {"base_digest": str(n)} for n in (0, 1)]
+    with pytest.raises(InputError, match="different weights"):
+        pool(records, 500)

@@ -7,6 +7,8 @@ import yaml
 from pydantic import BaseModel
 
 from haloforge.config import Settings, load_settings
+from haloforge.errors import InputError
+from haloforge.model.former import FORMER_DIGEST
 from haloforge.rollout.settings import Sampling
 from haloforge.schema import Problem
 from haloforge.stages import study as module
@@ -103,4 +105,8 @@ def test_the_committed_results_are_those_of_the_committed_recipes(name, recipe, 
     seeds = sorted(int(path.stem.removeprefix("seed_")) for path in results.glob("seed_*.json"))
     assert seeds
     runs = [load_settings(ROOT / recipe, {"seed": seed}) for seed in seeds]
+    if name != "first":  # these were made on the 4-bit copy, and count only for runs on that
+        with pytest.raises(InputError, match="made with other weights than smollm2-135m"):
+            study(runs, results)
+        monkeypatch.setattr(module, "_base_digest", lambda _: FORMER_DIGEST)
     assert study(runs, results).seeds == seeds

@@ -12,9 +12,10 @@ from haloforge.verify import places
 from haloforge.verify.judges.comparison import same
 from haloforge.verify.judges.judgement import last_words
 from haloforge.verify.judges.stdio import judge_run
+from haloforge.verify.kinds import needed
 from haloforge.verify.process import RunResult
 from haloforge.verify.settings import VerifySettings
-from haloforge.verify.toolchains import language_of, needed, require, select
+from haloforge.verify.toolchains import language_of, require, select
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ import pytest
 
 from haloforge.languages.go import GO
 from haloforge.schema import Problem
-from haloforge.verify.extract import answer_of
+from haloforge.verify.answers import answer_of
 from haloforge.verify.official import last_fenced, longest_parsed, sanitized
 
 GO_ANSWER = 'package f\n\nimport (\n\t"fmt"\n\t"testing"\n)\n\nfunc f(s string) []string { '

@@ -16,7 +16,7 @@ from haloforge.tasks.parsing import parse_problem
 from haloforge.tasks.problems import prompts_digest, read_problems
 from haloforge.tasks.sft import read_sft
 from haloforge.verify.answer_files import as_completion, labelled_files
-from haloforge.verify.extract import answer_of
+from haloforge.verify.answers import answer_of
 from haloforge.verify.process import RunResult
 from haloforge.verify.project.cargo import toml_text
 from haloforge.verify.project.commands import RUNNERS, runner_of

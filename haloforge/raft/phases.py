@@ -1,0 +1,208 @@
+"""The four phases of a cycle. Each reads and writes files, so that any of them can be resumed."""
+
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
+from functools import cached_property, partial
+from pathlib import Path
+from typing import Any
+
+import ray
+from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
+
+from haloforge.model.policy import Policy
+from haloforge.raft.difficulty import Plan, record_rates
+from haloforge.raft.held_out import HeldOut
+from haloforge.raft.opening import Opened
+from haloforge.raft.policies import Policies
+from haloforge.raft.reporting import describe_data, report_selection, selection_warnings
+from haloforge.raft.rounds import sizes
+from haloforge.raft.select import Selection, select
+from haloforge.raft.statistics import keep_record, record_skipped
+from haloforge.raft.teaching import taught
+from haloforge.raft.training_set import TrainingSet
+from haloforge.rollout.pool import call
+from haloforge.runtime.sampling import left_of
+from haloforge.runtime.staying import make_room_for_trainers
+from haloforge.runtime.update import update_policy
+from haloforge.schema import Problem, digest
+from haloforge.store.clock import StageTimer
+from haloforge.store.layout import DROPPED, INFO_FILE, OPTIMIZER, SECONDS, CycleFolder
+from haloforge.store.remote import saved
+from haloforge.tasks.keys import question_of
+from haloforge.train.settings import TrainSettings
+
+PHASES = ["sample_and_verify", "select", "train", "evaluate"]
+
+
+@dataclass
+class TrainingCycle:
+    """Cycle `number` of a run, which was started or resumed at the time `began_at`."""
+
+    run: Opened
+    number: int
+    policies: Policies
+    held_out: HeldOut
+    began_at: float
+
+    def __post_init__(self) -> None:
+        self.folder = CycleFolder(self.run.output, self.number)
+        self._clock = StageTimer(self.folder.samples / SECONDS, self._phase)
+
+    def sample(self) -> None:
+        """Samples completions for the cycle's problems, and judges them."""
+        sample = partial(self.run.sample, self._sampler, self.number, self._plan)
+        self._clock.time("sample_and_verify", sample)
+        self._note_first_token()
+
+    def select(self) -> Selection:
+        """Chooses the samples to train on. Raises as `Selection.require` if there are too few."""
+        return self._clock.time("select", self._select)
+
+    def train(self, selection: Selection) -> None:
+        """Updates the policy, or skips the cycle if it has too little to learn from."""
+        policy = self.policies.of(self.number - 1)
+        if selection.rows < self.run.rules.min_samples:
+            record_skipped(self.folder, policy, self._facts(selection))
+            return
+        make_room_for_trainers(self.run.session)
+        with self.run.ahead(policy, self.number + 1):
+            self._clock.time("train", partial(self._update, policy, selection))
+
+    def evaluate(self) -> None:
+        """Scores the new policy on the validation problems, if that is due."""
+        policy = self.policies.of(self.number)
+        keep_record(self.folder)
+        self._clock.time("evaluate", partial(self.held_out.score, policy, self.number))
+
+    @cached_property
+    def _sampler(self) -> Policy:
+        return self.policies.sampler(self.number)
+
+    @cached_property
+    def _plan(self) -> Plan:
+        return self.run.plan(self.number)
+
+    @cached_property
+    def _problems(self) -> Sequence[Problem]:
+        return self.run.epochs.problems_of(self.number)
+
+    @cached_property
+    def _training(self) -> TrainSettings:
+        return self.run.schedule.training(self.run.training, self.number, self.run.samples_in_cycle)
+
+    @contextmanager
+    def _phase(self, name: str) -> Iterator[None]:
+        session = self.run.session
+        with session.report.under_way(name), session.observer.phase(name, self.number):
+            yield
+
+    def _note_first_token(self) -> None:
+        """Records the time from saving the policy to its first token, unless the run was stopped
+        in between."""
+        folder = self._sampler.folder
+        if folder is None or (saved_at := (folder / INFO_FILE).stat().st_mtime) <= self.began_at:
+            return
+        if (first := self.run.session.first_token_at(self._sampler)) is not None:
+            self._clock.note("saved_to_first_token", first - saved_at)
+
+    def _select(self) -> Selection:
+        run, selection = self.run, self._select_samples()
+        for path in (selection.path.with_name(DROPPED), selection.path):
+            saved(path)  # `select` does not upload to object storage
+        if run.teacher:
+            selection = taught(run.session, run.teacher, selection, self._problems)
+        if selection.rows and not self._rows(selection).has_loss(run.training.thoughts):
+            selection = selection.as_empty()
+        rates = record_rates(
+            run.output,
+            self.number,
+            self._problems,
+            judged=selection.judged,
+            solved=selection.solved,
+            policy=self._sampler.digest,
+            is_new=run.rates.has_added,
+        )
+        run.rates.add(self.number, rates)
+        report_selection(run, selection)
+        selection.require(run.rules.min_samples, may_skip=run.schedule.may_skip)
+        return selection
+
+    def _select_samples(self) -> Selection:
+        run = self.run
+        arguments: dict[str, Any] = {
+            "run": run.output.resolve(),
+            "cycle": self.number,
+            "problems": [_with_one_test(problem) for problem in self._problems],
+            "rules": run.rules,
+            "verify": run.session.settings.verify,
+            "seed": run.session.settings.seed,
+            "objective": run.objective,
+        }
+        if run.schedule.selects_in_driver:
+            return select(**arguments)
+        here = NodeAffinitySchedulingStrategy(ray.get_runtime_context().get_node_id(), soft=False)
+        task = ray.remote(num_cpus=0, scheduling_strategy=here, name=f"select cycle {self.number}")
+        failure = f"raft cycle {self.number}: selection stopped"
+        selection: Selection = call([task(select).remote(**arguments)], failure)[0]
+        return selection
+
+    def _rows(self, selection: Selection) -> TrainingSet:
+        run = self.run
+        return TrainingSet(
+            selection.path,
+            problems=self._problems,
+            system=run.system,
+            tokenizer=run.session.tokenizer(self.policies.of(self.number - 1).base),
+            end_of_turn=not run.objective.has_ratio,
+            steps=run.schedule.steps,
+        )
+
+    def _update(self, policy: Policy, selection: Selection) -> None:
+        run = self.run
+        update_policy(
+            run.session,
+            policy,
+            rows=self._rows(selection).typed_rows(),
+            target=self.folder.adapter,
+            settings=self._training,
+            stage="raft",
+            lineage=digest(run.run_id, self.number),
+            cycle=self.number,
+            system=run.system,
+            data=describe_data(run),
+            objective=run.objective,
+            sampler=self._sampler,
+            questions=map(question_of, self._problems),
+            facts=self._facts(selection),
+            optimizer=self._optimizer_folders() if run.schedule.keeps_optimizer else None,
+        )
+
+    def _optimizer_folders(self) -> tuple[Path | None, Path]:
+        """The folders of the optimizer's state before and after this cycle."""
+        before = CycleFolder(self.run.output, self.number - 1).last_trained()
+        state = before.samples / OPTIMIZER
+        if before.number and not state.is_dir():
+            self.run.session.report.warn(
+                f"raft cycle {self.number}: warning: {state} was deleted, so the optimizer is reset"
+            )
+        return state if state.is_dir() else None, self.folder.samples / OPTIMIZER
+
+    def _facts(self, selection: Selection) -> dict[str, Any]:
+        """What the cycle's record says of its samples."""
+        config, num_problems = self.run.rules, len(self._plan.problems)
+        return {
+            "sampled_by": self._sampler.digest,
+            "learning_rate": self._training.learning_rate,
+            "plan": {**self._plan._asdict(), "problems": num_problems},
+            "rounds": sizes(self.folder.samples, num_problems, config),
+            "budget_used_up": left_of(config.budget, self.folder.samples).used_up,
+            "selection": selection.summary(),
+            "warnings": selection_warnings(self.run, selection),
+        }
+
+
+def _with_one_test(problem: Problem) -> Problem:
+    """Tests may take gigabytes, and selection only asks whether one of them has input."""
+    test = next((test for test in problem.tests if test.stdin.strip()), None)
+    return problem.model_copy(update={"tests": [test] if test else problem.tests[:1]})

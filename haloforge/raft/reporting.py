@@ -1,0 +1,92 @@
+"""What a run says about its cycles, on the console and in the model card."""
+
+from dataclasses import asdict
+from pathlib import Path
+from typing import Any
+
+from haloforge.config.raft import RaftSettings
+from haloforge.raft.opening import Opened
+from haloforge.raft.select import Selection
+from haloforge.raft.statistics import signs_of_collapse, step_line
+from haloforge.store.layout import CycleFolder
+from haloforge.store.storage import is_served
+from haloforge.train.plan import StepPlan
+
+
+def report_selection(run: Opened, selection: Selection) -> None:
+    """Says what was kept and dropped, with the warnings about it."""
+    report, counts, title = run.session.report, selection.summary(), f"raft cycle {selection.cycle}"
+    report.detail(
+        f"{title}: {counts['share_above_threshold']:.0%} of {selection.samples} samples "
+        f"{_condition(run.rules)}, {counts['share_kept']:.0%} are kept "
+        f"({_listed(selection.kept_outcomes)}); dropped: {_listed(selection.dropped)}"
+    )
+    if selection.repairs:
+        report.detail(
+            f"{title}: {selection.repaired} of {selection.repairs} repairs succeed, "
+            f"{selection.kept_repairs} are kept"
+        )
+    if selection.earlier.unreadable:
+        report.say(
+            f"{title}: left out is what was trained on in cycles "
+            f"{', '.join(map(str, selection.earlier.unreadable))}: it cannot be read"
+        )
+    report.result(f"{selection.kept} kept")
+    run.session.observer.selected(counts, asdict(selection.health))
+    for line in selection_warnings(run, selection):
+        report.warn(f"{title}: warning: {line}")
+
+
+def selection_warnings(run: Opened, selection: Selection) -> list[str]:
+    """Warnings before a cycle trains, such as signs of a collapse or faulty tests."""
+    folder, is_short = CycleFolder(run.output, selection.cycle), run.schedule.is_short
+    lines = signs_of_collapse(folder, selection.health, is_short) if selection.samples else []
+    if selection.faults:
+        lines.append(f"{selection.faults}; fix them, or leave them out with raft.exclude")
+    steps = StepPlan.of([1] * selection.rows, run.training).num_steps
+    lines += run.schedule.step_warnings(steps, selection.cycle, run.objective)
+    most, length = run.sampling.most_tokens, run.training.max_length
+    if most >= length and (selection.cycle == 1 or not is_short):
+        lines.append(
+            f"completions may have {most:,} tokens, but training truncates prompt and "
+            f"completion at train.max_length={length:,}; raise that setting in the next run"
+        )
+    return lines
+
+
+def report_step(run: Opened, record: dict[str, Any]) -> None:
+    """Prints the one line of a short cycle."""
+    line = step_line(record, run.rules.cycles)
+    if record["adapter"]:
+        run.session.report.say(line)
+    else:
+        run.session.report.warn(
+            f"{line}; warning: skipped, as it has too few samples to learn from "
+            f"(raft.min_samples={run.rules.min_samples})"
+        )
+
+
+def describe_data(run: Opened) -> str:
+    """The training data, for the model card."""
+    config = run.rules
+    learned = f"that {_condition(config)}"
+    if not run.objective.best_only:
+        learned = f"the wrong ones too ({config.objective})"
+    if config.teacher:
+        name = "a served model" if is_served(config.teacher) else Path(config.teacher).name
+        learned += f", with {config.teacher_model or name} as the teacher"
+    if config.use_references:
+        learned += ", and references"
+    source = Path(config.prompts).name
+    return f"{len(run.problems)} problems of `{source}`, its own answers {learned}."
+
+
+def _condition(config: RaftSettings) -> str:
+    """What samples must do to be trained on."""
+    if config.reward_threshold is None:
+        return "pass their tests, or compile where there are none"
+    return f"reach a reward of {config.reward_threshold:g}"
+
+
+def _listed(counts: dict[str, int]) -> str:
+    return ", ".join(f"{count} {name}" for name, count in counts.items()) or "none"

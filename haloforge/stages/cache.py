@@ -1,0 +1,106 @@
+"""Lists what haloforge has cached on this machine, and deletes what it can make again."""
+
+import os
+import shutil
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack, suppress
+from dataclasses import dataclass
+from pathlib import Path
+from uuid import uuid4
+
+from haloforge.store.cache import cache_folder, unused
+from haloforge.verify.mirrors import MIRRORS
+from haloforge.verify.snapshots import (
+    DATABASES,
+    ENVIRONMENTS,
+    PROJECTS,
+    environments,
+    is_snapshot,
+    snapshots_folder,
+    use_marker,
+)
+
+_DAY_S = 86_400
+
+
+@dataclass(frozen=True)
+class CacheEntry:
+    """A file or folder. `unused_days` is None if its use is not recorded."""
+
+    kind: str
+    path: Path
+    bytes: int
+    prunable: bool
+    unused_days: float | None = None
+
+
+def list_cache() -> list[CacheEntry]:
+    """Snapshots, toolchain mirrors and all else in the cache folder, the largest first."""
+    others = (
+        CacheEntry("other", path, _size(path), prunable=False)
+        for path in cache_folder().absolute().glob("*")
+        if path != snapshots_folder() and not path.is_symlink()
+    )
+    return sorted([*_snapshots(), *_mirrors(), *others], key=lambda entry: -entry.bytes)
+
+
+def prune_cache(older_than_days: float, dry_run: bool = False) -> list[CacheEntry]:
+    """Deletes the mirrors and the snapshots that were not used for that long, and returns them.
+    Raises ResourceError, and deletes nothing, if a process is using any."""
+    with ExitStack() as locks:
+        for folder in (snapshots_folder(), MIRRORS):
+            if os.access(folder, os.W_OK) and not dry_run:
+                locks.enter_context(unused(folder))
+        stale = [
+            entry
+            for entry in (*_snapshots(), *_mirrors())
+            if entry.prunable
+            and (entry.unused_days is None or entry.unused_days >= older_than_days)
+        ]
+        for entry in () if dry_run else stale:
+            # It is renamed first, so that an interruption leaves no incomplete snapshot in use.
+            shutil.rmtree(entry.path.rename(entry.path.with_name(f"{uuid4().hex}.tmp")))
+            use_marker(entry.path).unlink(missing_ok=True)
+    return stale
+
+
+def _snapshots() -> Iterator[CacheEntry]:
+    """An environment that has a name stays, since only its registries could restore it."""
+    named = {*environments().values()}
+    for kind in (PROJECTS, DATABASES, ENVIRONMENTS):
+        for path in _folders_in(snapshots_folder() / kind):
+            if is_snapshot(str(path)):
+                used = max(
+                    each.stat().st_mtime for each in (path, use_marker(path)) if each.exists()
+                )
+                yield CacheEntry(
+                    kind=kind.removesuffix("s"),
+                    path=path,
+                    bytes=_size(path),
+                    prunable=path.resolve() not in named,
+                    unused_days=round(max(0.0, time.time() - used) / _DAY_S, 2),
+                )
+            elif path.suffix == ".tmp":
+                yield CacheEntry("incomplete", path, _size(path), prunable=True)
+
+
+def _mirrors() -> Iterator[CacheEntry]:
+    for path in _folders_in(MIRRORS):
+        yield CacheEntry("mirror", path, _size(path), prunable=True)
+
+
+def _folders_in(folder: Path) -> list[Path]:
+    paths = sorted(folder.iterdir()) if os.access(folder, os.R_OK) else []
+    return [path for path in paths if path.is_dir() and not path.is_symlink()]
+
+
+def _size(path: Path) -> int:
+    """The bytes that deleting `path` would free, which leaves out files with other hard links."""
+    total = 0
+    below = (Path(folder, name) for folder, _, names in os.walk(path) for name in names)
+    for file in below if path.is_dir() else [path]:
+        with suppress(FileNotFoundError):  # a run may be deleting it
+            status = file.lstat()
+            total += status.st_size if status.st_nlink == 1 else 0
+    return total

@@ -1,0 +1,125 @@
+"""Completion formats: when a completion ends, what code it holds, and which files that changes."""
+
+from dataclasses import dataclass
+from textwrap import dedent, indent
+from typing import ClassVar
+
+from haloforge.errors import InputError
+from haloforge.schema import Problem
+from haloforge.verify.answer_files import as_completion, fenced, labelled_blocks, labelled_files
+from haloforge.verify.blocks import answer_text
+from haloforge.verify.extract import Extracted, Wanted, as_it_stands, extract
+from haloforge.verify.splicing.functions import decoded, has_function
+from haloforge.verify.splicing.splice import function_in, with_function
+from haloforge.verify.trees import Tree, file_text
+
+
+@dataclass(frozen=True)
+class CompletionFormat:
+    """The default format: one program, which needs no other files."""
+
+    problem: Problem
+    is_one_block: ClassVar[bool] = True
+    """Whether sampling may stop after the first code block. If not, extracted code and references
+    keep their labels and fences."""
+
+    def extract(self, completion: str, language: str | None, wanted: Wanted) -> Extracted | None:
+        """The code in a chat model's completion, or None if it has none."""
+        return extract(completion, language, wanted)
+
+    def completion_of(self, reference: str, language: str) -> str:
+        """A completion from which `extract` gets the reference solution."""
+        return f"```{language}\n{reference.strip()}\n```"
+
+    def prepare(self, tree: Tree) -> None:
+        """Makes a project's files ready for completions. Raises InputError if they do not fit."""
+        for name in self.problem.solution_files:
+            tree.pop(name, None)  # it may be the original solution
+
+    def changed_file(self, tree: Tree, name: str, code: str) -> str:
+        """The text of the project's file `name` with the completion's code for it."""
+        return code
+
+
+class FileFormat(CompletionFormat):
+    """One whole file of a project."""
+
+    def extract(self, completion: str, language: str | None, wanted: Wanted) -> Extracted | None:
+        paths = self.problem.solution_files
+        if files := labelled_files(completion, paths):
+            return Extracted(files[paths[0]], language)
+        labelled = labelled_blocks(completion, paths)
+        if not labelled:  # a project's file, or a part of one, need not look like a program
+            return as_it_stands(answer_text(completion), language)
+        unlabelled = [block for label, block in labelled if not label]
+        if 0 < len(unlabelled) < len(labelled):  # the others are tests, or examples of its use
+            completion = "\n".join(f"````{block.tag}\n{block.code}````" for block in unlabelled)
+        return extract(completion, language, wanted)
+
+
+class SeveralFilesFormat(CompletionFormat):
+    """Several whole files of a project, each in a block that is labelled with its path."""
+
+    is_one_block = False
+
+    def extract(self, completion: str, language: str | None, wanted: Wanted) -> Extracted | None:
+        files = labelled_files(completion, self.problem.solution_files)
+        return Extracted(as_completion(files, language), language) if files else None
+
+    def completion_of(self, reference: str, language: str) -> str:
+        return reference
+
+
+class PlaceholderFormat(FileFormat):
+    """Code that replaces a marked place in a project's file."""
+
+    def completion_of(self, reference: str, language: str) -> str:
+        return super().completion_of(dedent(reference), language)
+
+    def prepare(self, tree: Tree) -> None:
+        [name] = self.problem.solution_files
+        if file_text(tree, name).count(str(self.problem.placeholder)) != 1:
+            raise InputError(f"field 'placeholder': expected it exactly once in {name}")
+
+    def changed_file(self, tree: Tree, name: str, code: str) -> str:
+        """The code is indented like the placeholder, if that begins a line."""
+        before, _, after = file_text(tree, name).partition(str(self.problem.placeholder))
+        margin, code = before.rpartition("\n")[2], dedent(code).strip("\n")
+        if not margin.strip():
+            code = indent(code, margin).removeprefix(margin)
+        return before + code + after
+
+
+class FunctionFormat(CompletionFormat):
+    """A Python function, or its body, that replaces the one in a project's file."""
+
+    def extract(self, completion: str, language: str | None, wanted: Wanted) -> Extracted | None:
+        return as_it_stands(function_in(completion, str(self.problem.function)), language)
+
+    def completion_of(self, reference: str, language: str) -> str:
+        return fenced(reference, language)  # a body's strings may depend on its indentation
+
+    def prepare(self, tree: Tree) -> None:
+        [name], function = self.problem.solution_files, str(self.problem.function)
+        if not has_function(_python_source(tree, name), function):
+            raise InputError(f"field 'function': {name} defines no {function}")
+
+    def changed_file(self, tree: Tree, name: str, code: str) -> str:
+        """Raises NoFunctionError if the code is neither that function nor a body."""
+        return with_function(_python_source(tree, name), str(self.problem.function), code)
+
+
+def format_of(problem: Problem) -> CompletionFormat:
+    """The format in which a problem is answered."""
+    if problem.function:
+        return FunctionFormat(problem)
+    if problem.placeholder:
+        return PlaceholderFormat(problem)
+    if len(problem.solution_files) > 1:
+        return SeveralFilesFormat(problem)
+    return FileFormat(problem) if problem.solution_files else CompletionFormat(problem)
+
+
+def _python_source(tree: Tree, name: str) -> str:
+    content = tree.get(name)
+    return decoded(content) if isinstance(content, bytes) else ""

@@ -1,0 +1,219 @@
+"""The judges that run one source file with the toolchain of its language."""
+
+from abc import abstractmethod
+from collections.abc import Iterable
+from functools import cache, lru_cache, partial
+from importlib import metadata
+
+from haloforge.errors import InputError
+from haloforge.languages.file import LanguageFile
+from haloforge.schema import Outcome, Problem
+from haloforge.store.judged import RIGHT
+from haloforge.verify import toolchains
+from haloforge.verify.extract import PLAIN_BUILD, PROGRAM, Extracted, Wanted, extract, names_called
+from haloforge.verify.given import given_helpers
+from haloforge.verify.judges import Judgement
+from haloforge.verify.judges.compilation import judge_compile
+from haloforge.verify.judges.program import judge_program
+from haloforge.verify.judges.stdio import judge_stdio
+from haloforge.verify.judges.tests import judge_tests
+from haloforge.verify.kinds.base import JUDGED_BY, Judge, JudgeContext, Trial
+from haloforge.verify.places import Places
+from haloforge.verify.sandbox import Sandbox
+from haloforge.verify.settings import VerifySettings
+from haloforge.verify.sql.judge import judge_sql
+from haloforge.verify.statements import lacking, names_of
+from haloforge.verify.toolchains import AUTO, Toolchain
+from haloforge.verify.trivial import does_nothing, is_trivial
+from haloforge.verify.workplaces import Workplace
+
+
+class ToolchainJudge(Judge):
+    """Finds the toolchain, and leaves the tests to `_test`."""
+
+    def trial(self, answer: Extracted, problem: Problem, context: JudgeContext) -> Trial:
+        place, settings = context.place, context.place.settings
+        toolchain = toolchains.select(settings.verifier, problem.language, answer.language)
+        if toolchain is None:
+            unknown = Judgement(Outcome.NO_CODE, diagnostics="code in no known language")
+            return Trial("", [], lambda: unknown)
+        if toolchain.name == "gcc" and toolchain.language == "cpp":
+            context.precompile_headers()
+        toolchain = toolchains.configured(toolchain, settings.languages)
+        if place.environment:
+            toolchain = place.environment.toolchain(toolchain)
+        version = toolchains.version(toolchain, place.sandbox.places)
+        build = [version, toolchain.compile, toolchain.run, answer.tag == PLAIN_BUILD]
+        return Trial(
+            toolchain=version,
+            depends_on=[*build, *self._test_inputs(problem)],
+            run=partial(self.run, answer, toolchain, problem, place.sandbox, settings),
+        )
+
+    def run(
+        self,
+        answer: Extracted,
+        toolchain: Toolchain,
+        problem: Problem,
+        sandbox: Sandbox,
+        settings: VerifySettings,
+    ) -> Judgement:
+        """Judges the code without a cache. Raises InfraError if that fails."""
+        if not toolchain.run:  # it builds for another system
+            return judge_compile(answer, toolchain, sandbox, settings, not problem.has_tests)
+        return self._test(answer, toolchain, problem, sandbox, settings)
+
+    @staticmethod
+    @abstractmethod
+    def _test(
+        answer: Extracted,
+        toolchain: Toolchain,
+        problem: Problem,
+        sandbox: Sandbox,
+        settings: VerifySettings,
+    ) -> Judgement: ...
+
+    def _test_inputs(self, problem: Problem) -> list[object]:
+        return [problem.model_dump(include=JUDGED_BY)]
+
+    def check(self, problem: Problem, place: Workplace) -> None:
+        if toolchain := toolchains.select(AUTO, problem.language, None):
+            toolchain = toolchains.configured(toolchain, place.settings.languages)
+            place.sandbox.require(toolchain.executable)
+
+    def toolchain(
+        self, problem: Problem, verifier: str, places: Places, files: tuple[LanguageFile, ...]
+    ) -> Toolchain | None:
+        name = f"problem {problem.problem_id}"
+        if verifier == AUTO and problem.language and not toolchains.language_of(problem.language):
+            raise InputError(
+                f"{name}: no toolchain for language '{problem.language}'; "
+                f"known: {', '.join(toolchains.languages())}; verify.languages adds others"
+            )
+        if (toolchain := toolchains.select(verifier, problem.language, None)) is None:
+            return None
+        toolchain, language = toolchains.configured(toolchain, files), toolchain.language
+        if (self.language == "sql") != (language == "sql"):
+            raise InputError(
+                f"{name}: only SQL is judged by judge 'sql', and only by that, with a 'database'"
+            )
+        if not (problem.has_tests or toolchain.compile or toolchain.check):
+            raise InputError(f"{name}: it has no tests, and {language} has no 'compile' command")
+        if fault := self.language_fault(problem, language):
+            other = "not" if self.language else f"but --verifier {verifier} judges"
+            raise InputError(f"{name}: {fault}, {other} {language}")
+        toolchains.require(toolchain, places)
+        return toolchain
+
+
+class CompileJudge(ToolchainJudge):
+    """There are no tests, so the program only has to compile."""
+
+    @staticmethod
+    def _test(
+        answer: Extracted,
+        toolchain: Toolchain,
+        problem: Problem,
+        sandbox: Sandbox,
+        settings: VerifySettings,
+    ) -> Judgement:
+        return judge_compile(answer, toolchain, sandbox, settings, True)
+
+    def is_trivial(self, code: str, language: str, problem: Problem, outcome: str) -> bool:
+        return outcome in RIGHT and does_nothing(code, language)
+
+
+class StdioJudge(ToolchainJudge):
+    """Compares what the program prints for each input."""
+
+    has_stdio_tests = True
+    _test = staticmethod(judge_stdio)
+
+    def is_trivial(self, code: str, language: str, problem: Problem, outcome: str) -> bool:
+        reads_input = any(test.stdin and not test.stdin.isspace() for test in problem.tests)
+        return is_trivial(code, language, reads_input)
+
+
+class SqlJudge(ToolchainJudge):
+    """Compares the rows of a query with those of the reference."""
+
+    language = "sql"
+    has_files = True
+
+    @staticmethod
+    def _test(
+        answer: Extracted,
+        toolchain: Toolchain,
+        problem: Problem,
+        sandbox: Sandbox,
+        settings: VerifySettings,
+    ) -> Judgement:
+        return judge_sql(answer.code, problem, sandbox, settings)
+
+
+class CallingJudge(ToolchainJudge):
+    """Its tests are code that calls the solution by name."""
+
+    @lru_cache(maxsize=256)  # noqa: B019 (judges live as long as the process)
+    def wanted_by(
+        self, prompt: str, language: str | None, test_code: str, entry_point: str
+    ) -> Wanted:
+        if language is None:
+            return PROGRAM
+        shown = extract(prompt, language)
+        given = shown.code if shown else ""
+        if not test_code:
+            return Wanted(frozenset(lacking(given, language) | names_of(given, language)), given)
+        return Wanted(frozenset(self._names_called(test_code, entry_point, language)), given)
+
+    @abstractmethod
+    def _names_called(self, test_code: str, entry_point: str, language: str) -> Iterable[str]: ...
+
+
+class ProgramJudge(CallingJudge):
+    """Runs the solution and its tests as one program, as MultiPL-E does."""
+
+    appends_tests = True
+    compiles_tests = True
+    _test = staticmethod(judge_program)
+
+    def language_fault(self, problem: Problem, language: str) -> str:
+        return "" if language == problem.language else f"its tests are in {problem.language}"
+
+    def _names_called(self, test_code: str, entry_point: str, language: str) -> Iterable[str]:
+        return lacking(test_code, language)
+
+
+class FunctionJudge(CallingJudge):
+    """Python asserts or test functions, which call the solution in another process."""
+
+    language = "python"
+    has_python_tests = True
+    calls_entry_point = True
+    _test = staticmethod(judge_tests)
+
+    def language_fault(self, problem: Problem, language: str) -> str:
+        return "" if language == self.language else f"judge '{problem.judge}' is for Python"
+
+    def _names_called(self, test_code: str, entry_point: str, language: str) -> Iterable[str]:
+        return names_called(test_code, entry_point.partition("()")[0] or None)
+
+    def _test_inputs(self, problem: Problem) -> list[object]:
+        return [*super()._test_inputs(problem), _pytest_version(), given_helpers(problem)]
+
+
+class PytestJudge(FunctionJudge):
+    """A pytest file, which imports the solution as a module."""
+
+    calls_entry_point = False
+
+    def _names_called(self, test_code: str, entry_point: str, language: str) -> Iterable[str]:
+        return names_called(test_code, entry_point or None, "pytest")
+
+
+@cache
+def _pytest_version() -> str:
+    try:
+        return metadata.version("pytest")
+    except metadata.PackageNotFoundError:  # reported if a test needs it
+        return ""

@@ -1,0 +1,68 @@
+"""The judge that runs a project's own tests."""
+
+import json
+import re
+
+from haloforge.schema import Outcome, Problem
+from haloforge.verify.extract import PROGRAM, Extracted, Wanted
+from haloforge.verify.judges import Judgement
+from haloforge.verify.kinds.base import JUDGED_BY, Judge, JudgeContext, Trial, with_prelude
+from haloforge.verify.kinds.programs import FunctionJudge
+from haloforge.verify.project.judge import Expected, Project
+from haloforge.verify.statements import names_of
+from haloforge.verify.workplaces import Workplace
+
+_NAMED = re.compile(r"(?<=`)\w+|\b\w+(?=\()")
+_TEST_CODE = FunctionJudge()
+
+
+class ProjectJudge(Judge):
+    """A completion must pass the tests that the reference passes, which are the baseline."""
+
+    compiles_tests = True
+    has_files = True
+
+    def trial(self, answer: Extracted, problem: Problem, context: JudgeContext) -> Trial:
+        project = Project(problem, context.place)
+        reference = problem.reference.get(problem.language or "")
+        reference = reference and with_prelude(reference, problem, problem.language)
+        depends_on = [project.version, reference, problem.model_dump(include=JUDGED_BY)]
+
+        def run() -> Judgement:
+            if not reference:
+                return project.judge(answer.code)
+            key = context.key(reference, ["baseline", *depends_on])
+            if not problem.function:
+                return project.judge(answer.code, _baseline(project, reference, key, context))
+            # A function's tests were chosen to pass, so only a failure needs the baseline.
+            judgement = project.judge(answer.code)
+            if judgement.compiled and judgement.outcome is not Outcome.PASSED:
+                _baseline(project, reference, key, context)
+            return judgement
+
+        return Trial(toolchain=project.version, depends_on=depends_on, run=run)
+
+    def check(self, problem: Problem, place: Workplace) -> None:
+        Project(problem, place)
+
+    def wanted(self, problem: Problem, language: str | None) -> Wanted:
+        if problem.test_code:
+            return _TEST_CODE.wanted(problem, language)
+        if language is None:
+            return PROGRAM
+        names = names_of(problem.reference.get(language, ""), language)
+        return Wanted(frozenset(names or _NAMED.findall(problem.turns()[-1]["content"])))
+
+
+def _baseline(project: Project, reference: str, key: str, context: JudgeContext) -> Expected:
+    """Raises ProblemFaultError if the reference fails. The verifiers of a machine share a baseline
+    through the cache, as the text of a judgement."""
+    if key not in context.memory:
+        known = context.cache.get(key) if context.cache else None
+        if known is None:
+            known = Judgement(Outcome.PASSED, diagnostics=json.dumps(project.baseline(reference)))
+            if context.cache:
+                context.cache.put(key, known)
+        context.memory[key] = json.loads(known.diagnostics)
+    expected: Expected = context.memory[key]
+    return expected
