@@ -24,7 +24,7 @@ endif
 # anew.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: venv sandbox model libraries servers demo demo-full demo-seeds study test test-all test-gpu test-gpu-cluster test-gpu-pins lint perf chaos soak clean requirements
+.PHONY: venv sandbox model libraries servers demo demo-full demo-seeds study test test-quick test-all test-share test-families test-gpu test-gpu-cluster test-gpu-pins lint perf chaos soak clean requirements
 
 venv: $(STAMP)
 
@@ -81,22 +81,34 @@ demo-full: sandbox
 # The full demo with the seeds 0, 1 and 2; then the study: all problems, five cycles, three seeds.
 # Both take a seed at a time, go on where they were stopped, and skip a seed whose result is there.
 demo-seeds: sandbox
-	$(BIN)/halo-forge study --config jobs/demo.yaml --output runs/demo-seeds --results jobs/results/demo
+	$(BIN)/halo-forge study --config jobs/demo.yaml --output runs/demo-seeds
 
 study: sandbox
-	$(BIN)/halo-forge study --config jobs/study.yaml --output runs/study --results jobs/results/study
+	$(BIN)/halo-forge study --config jobs/study.yaml --output runs/study
 
 # A file's tests share what they started, so a file stays with one worker. Files begin in the order
 # given, the long ones first.
 WORKERS := 2
 PYTEST = $(BIN)/python -m pytest -n $(WORKERS) --dist loadfile --no-loadscope-reorder
+FILES = files=$$($(BIN)/python -m tests.tools.shares $(1)) && $(PYTEST) $$files
 
 test: $(TOOLS) sandbox model
-	$(PYTEST) tests/e2e tests/unit tests/released
+	$(call FILES,all e2e unit released)
+
+test-quick: $(TOOLS) sandbox model
+	$(call FILES,quick)
 
 # All the rest.
 test-all: $(TOOLS) sandbox model libraries servers
-	$(PYTEST) tests/integration
+	$(call FILES,all integration)
+
+# A quarter of an hour of `test-all`. The commit decides which, unless SHARE is a number.
+test-share: $(TOOLS) sandbox model libraries servers
+	$(call FILES,share $(SHARE))
+
+# Trains and samples every model family, of which `test-all` has four.
+test-families: $(TOOLS) sandbox
+	ALL_FAMILIES=1 $(BIN)/python -m pytest -n $(WORKERS) tests/integration/cli/test_family_commands.py
 
 # Trains, samples and swaps on this machine's GPUs, and tells what held: some minutes. It installs
 # nothing: `make venv STACK=gpu` comes first.

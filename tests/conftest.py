@@ -1,5 +1,7 @@
 """What all tests have: isolation, a tiny Llama with its tokenizer, a run in object storage."""
 
+from collections import Counter
+
 import pyarrow.fs as pafs
 import pytest
 from hypothesis import HealthCheck, settings
@@ -12,12 +14,27 @@ from tests.support.builders.tiny import RIGHT_ANSWER, make_scripted_model, make_
 from tests.support.isolation import isolated
 from tests.support.servers.object_storage import BUCKET, environment, s3_server
 from tests.support.stored_run import RUN
+from tests.tools.shares import record
 
 # Property tests try the same examples every time, however long these take on a busy machine.
 settings.register_profile(
     "same", derandomize=True, deadline=None, suppress_health_check=[HealthCheck.too_slow]
 )
 settings.load_profile("same")
+_seconds = Counter()
+
+
+def pytest_addoption(parser):
+    parser.addoption("--record-durations", action="store_true", help="Update tests/durations.json.")
+
+
+def pytest_runtest_logreport(report):
+    _seconds[report.nodeid.partition("::")[0]] += report.duration
+
+
+def pytest_sessionfinish(session):
+    if session.config.getoption("record_durations") and not hasattr(session.config, "workerinput"):
+        record(dict(_seconds))
 
 
 @pytest.fixture(scope="session", autouse=True)

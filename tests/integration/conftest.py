@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+from contextlib import ExitStack, contextmanager
 from functools import partial
 
 import pytest
@@ -24,15 +25,43 @@ def cluster():
         yield found
 
 
-@pytest.fixture(scope="module")
-def local_ray():
-    """A Ray for all tests of a file, which this process has joined; its address."""
+@contextmanager
+def joined_ray():
     import ray  # which the tests of boxes do without, also as a user without a name
 
     context = ray.init("local", num_cpus=2, include_dashboard=False, log_to_driver=False)
     ray.data.DataContext.get_current().enable_progress_bars = False
     yield context.address_info["address"]
     ray.shutdown()
+
+
+@pytest.fixture(scope="module")
+def local_ray():
+    """A Ray for all tests of a file, which this process has joined; its address."""
+    with joined_ray() as address:
+        yield address
+
+
+@pytest.fixture(scope="session")
+def ray_between_files():
+    with ExitStack() as stack:
+        yield stack
+
+
+@pytest.fixture(scope="module")
+def shared_ray(ray_between_files):
+    """A Ray that stays for the next file, for tests that kill none of its processes. A file names
+    this fixture in its `pytestmark`."""
+    import ray
+
+    if not ray.is_initialized():
+        ray_between_files.enter_context(joined_ray())
+
+
+@pytest.fixture(scope="module", autouse=True)
+def end_shared_ray(request, ray_between_files):
+    if "shared_ray" not in request.fixturenames:
+        ray_between_files.close()
 
 
 @pytest.fixture(scope="module")

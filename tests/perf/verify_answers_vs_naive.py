@@ -15,7 +15,7 @@ from typing import NamedTuple
 from haloforge.languages.cpp import CPP
 from haloforge.schema import Problem, Test
 from haloforge.tasks.samples import read_samples
-from haloforge.verify.extract import answer_of
+from haloforge.verify.answers import answer_of
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import Verifier
 from tests.perf.measuring import DATA, in_turn, spread, tell

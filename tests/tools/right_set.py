@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from haloforge.schema import Problem, digest
-from haloforge.verify.extract import answer_of
+from haloforge.verify.answers import answer_of
 from haloforge.verify.normalise import normalise
 
 Row = Mapping[str, Any]

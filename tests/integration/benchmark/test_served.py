@@ -7,7 +7,7 @@ import pytest
 from tests.support.fakes.scripted_llm import ScriptedLLM
 from tests.support.runs import jsonl
 
-pytestmark = [pytest.mark.ray, pytest.mark.compiler, pytest.mark.usefixtures("local_ray")]
+pytestmark = [pytest.mark.ray, pytest.mark.compiler, pytest.mark.usefixtures("shared_ray")]
 PROBLEMS = [
     {"problem_id": f"p{n}", "prompt": f"Print {n}", "language": "python"}
     | {"tests": [{"stdin": "", "stdout": str(n)}]}
@@ -57,6 +57,7 @@ def test_a_temperature_that_was_not_sent_is_not_reported(here, tmp_path):
     assert "temperature chosen by the server" in done.stdout
     result = json.loads((tmp_path / "a/results.json").read_text())
     assert result["settings"]["by_server"] == ["temperature"]
+    assert "temperature chosen by the server" in (tmp_path / "a/report.html").read_text()
 
 
 def test_a_limit_on_tokens_stops_it(here, tmp_path):

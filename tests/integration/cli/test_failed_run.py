@@ -27,5 +27,5 @@ def test_a_run_that_fails_says_where_its_log_is(tmp_path, right_model):
     (error,) = (line for line in told if line["level"] == "error")
     assert (error["stage"], error["cycle"]) == ("raft", 1)
     assert "raft.min_samples=99" in error["message"]
-    assert "in keep_best" in error["message"], "the traceback is there"
+    assert "in select" in error["message"], "the traceback is there"
     assert (tmp_path / "runs" / "r" / "logs" / "activity.jsonl").exists()

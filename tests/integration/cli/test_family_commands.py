@@ -2,6 +2,7 @@
 engines."""
 
 import json
+import os
 
 import pytest
 import transformers
@@ -9,13 +10,15 @@ import transformers
 from tests.support.builders.families import ANSWER, FAMILIES, QUESTIONS, make_family
 from tests.support.runs import jsonl
 
-pytestmark = [pytest.mark.ray, pytest.mark.compiler]
+pytestmark = [pytest.mark.ray, pytest.mark.compiler, pytest.mark.usefixtures("shared_ray")]
 MAY_NEED_TRANSFORMERS = {"qwen3-next", "qwen3.5", "qwen3.5-moe", "gemma3", "gpt-oss"}
 """On a CPU, vLLM needs bfloat16 or torchvision for these."""
+DISTINCT = ("qwen2.5-base", "qwen3-moe", "qwen3.5", "gpt-oss")
+"""A base model, experts, a hybrid with vision, and channels. `make test-families` runs all."""
 
 
-@pytest.mark.parametrize("name", FAMILIES)
-def test_it_gives_the_answer_that_it_was_taught(name, tmp_path, local_ray, here):
+@pytest.mark.parametrize("name", FAMILIES if os.environ.get("ALL_FAMILIES") else DISTINCT)
+def test_it_gives_the_answer_that_it_was_taught(name, tmp_path, here):
     transformers.logging.set_verbosity_error()  # as the command does in a process of its own
     base = make_family(name, tmp_path / "base")
     tests = [{"stdin": "", "stdout": "7"}]

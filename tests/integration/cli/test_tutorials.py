@@ -20,6 +20,8 @@ from tests.support.servers.serving import served
 
 pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 CPP, OWN = ((ROOT / "docs" / f"tutorial-{n}.md").read_text() for n in ("cpp", "own-problems"))
+# Each cycle starts a trainer, and two show what five do.
+CPP = CPP.replace("--cycles 5", "--cycles 2").replace("cycle_5_", "cycle_2_")
 SMALL = (
     *("rollout.engine=transformers", "rollout.max_tokens=16", "rollout.max_model_len=512"),
     *("train.max_length=512", "train.workers=1", "rollout.engines=1", "ray.num_cpus=2"),
@@ -76,7 +78,7 @@ def test_cpp_from_the_hub_to_three_compared_models(heading, run, scores, tmp_pat
         follow(commands(section), tmp_path, model, **stand_in)
 
     cycles = json.loads((tmp_path / "models" / run / "raft_statistics.json").read_text())
-    assert len(cycles) == 5 and all(cycle["training"]["rows"] for cycle in cycles)
+    assert len(cycles) == 2 and all(cycle["training"]["rows"] for cycle in cycles)
     measured = results(tmp_path / "runs" / scores)
     assert len({each.policy for each in measured}) == 3
     assert all({"run_rate", "pass@1"} <= set(each.measures) for each in measured)

@@ -1,8 +1,7 @@
 """RAFT from the command line on a project, a database and a language from a file, at once."""
 
 import json
-import subprocess
-import sys
+from contextlib import chdir
 
 import pyarrow.parquet as pq
 import pytest
@@ -11,7 +10,7 @@ from haloforge.store.layout import TRAINED, CycleFolder
 from tests.support.builders.tiny import make_scripted_model
 from tests.support.runs import jsonl
 
-pytestmark = [pytest.mark.ray, pytest.mark.compiler]
+pytestmark = [pytest.mark.ray, pytest.mark.compiler, pytest.mark.usefixtures("shared_ray")]
 SETTINGS = (
     *("rollout.engine=transformers", "rollout.dtype=float32", "rollout.max_tokens=8"),
     *("rollout.max_model_len=256", "train.dtype=fp32", "verify.languages=[perl.yaml]"),
@@ -30,7 +29,7 @@ ROWS = [
 ]
 
 
-def test_each_is_learned_and_a_failing_reference_stops_the_run_before_it_samples(tmp_path):
+def test_each_is_learned_and_a_failing_reference_stops_the_run_before_it_samples(tmp_path, here):
     model = make_scripted_model(tmp_path / "base", "```\n", ["print(1)\n```", "SELECT 1\n```"])
     (tmp_path / "data" / "one").mkdir(parents=True)
     (tmp_path / "data" / "one" / "test_one.py").write_text(TESTS)
@@ -40,11 +39,11 @@ def test_each_is_learned_and_a_failing_reference_stops_the_run_before_it_samples
     )
 
     def train(rows):
-        command = [sys.executable, "-m", "haloforge", "raft", "train", "--model", model]
-        command += ["--prompts", jsonl(tmp_path / "data" / "rows.jsonl", rows), "--output", "run"]
-        command += ["--cycles", "1", "--samples-per-prompt", "24"]
-        command += [word for setting in SETTINGS for word in ("--set", setting)]
-        return subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)
+        words = ["raft", "train", "--model", model, "--output", tmp_path / "run"]
+        words += ["--prompts", jsonl(tmp_path / "data" / "rows.jsonl", rows)]
+        words += ["--cycles", "1", "--samples-per-prompt", "24"]
+        with chdir(tmp_path):
+            return here(*words, *(f"--set={setting}" for setting in SETTINGS))
 
     done = train([{**ROWS[0], "reference": "print(2)"}, *ROWS[1:]])
     assert done.returncode == 2 and "engines" not in done.stderr, done.stderr

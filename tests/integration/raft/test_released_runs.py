@@ -12,7 +12,7 @@ from tests.support.builders.toy import digests
 from tests.support.releases import RUNS, STOPPED_RUNS, raft_command, restore
 from tests.support.runs import sample_ids
 
-pytestmark = [pytest.mark.ray, pytest.mark.compiler, pytest.mark.usefixtures("local_ray")]
+pytestmark = [pytest.mark.ray, pytest.mark.compiler, pytest.mark.usefixtures("shared_ray")]
 
 
 def resume(here, run, command):

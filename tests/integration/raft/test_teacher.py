@@ -14,7 +14,7 @@ from tests.support.fakes.scripted_llm import ScriptedLLM
 from tests.support.processes import family, living, wait_until
 from tests.support.runs import jsonl
 
-pytestmark = [pytest.mark.ray, pytest.mark.compiler]
+pytestmark = [pytest.mark.ray, pytest.mark.compiler, pytest.mark.usefixtures("shared_ray")]
 SETTINGS = (
     *("rollout.engine=transformers", "rollout.dtype=float32", "rollout.max_tokens=8"),
     *("rollout.max_model_len=256", "train.workers=1", "train.dtype=fp32", "raft.epochs=1"),
@@ -31,13 +31,17 @@ def command(folder, model, outputs, *words, settings=()):
     words = ["--model", model, "--output", folder / "run", *words]
     words += ["--prompts", jsonl(folder / "problems.jsonl", problems)]
     words += [word for setting in (*SETTINGS, *settings) for word in ("--set", setting)]
-    return [sys.executable, "-m", "haloforge", "raft", "train", *map(str, words)]
+    return ["raft", "train", *map(str, words)]
 
 
-def finished(words):
-    done = subprocess.run(words, capture_output=True, text=True)
-    assert done.returncode == 0, done.stderr
-    return " ".join(done.stderr.split())
+@pytest.fixture
+def finished(here):
+    def run(words):
+        done = here(*words)
+        assert done.returncode == 0, done.stderr
+        return " ".join(done.stderr.split())
+
+    return run
 
 
 def trained(folder, cycle):
@@ -45,7 +49,9 @@ def trained(folder, cycle):
     return {row["problem_id"]: row for row in rows}
 
 
-def test_a_model_with_another_tokenizer_and_then_the_references(right_model, tmp_path, here):
+def test_a_model_with_another_tokenizer_and_then_the_references(
+    right_model, tmp_path, here, finished
+):
     """The policy prints 1, and the teacher 2. Only the reference prints 3."""
     teacher = make_scripted_model(tmp_path / "teacher", "```python\npr", "int(2)\n```")
     options = "--teacher", teacher, "--cycles", 2, "--samples-per-prompt", 2
@@ -65,7 +71,7 @@ def test_a_model_with_another_tokenizer_and_then_the_references(right_model, tmp
     assert listed.returncode == 0 and "cycle_1/teacher" in listed.stdout, listed.stderr
 
 
-def test_a_server_is_paid_once_through_failures_and_a_kill(right_model, tmp_path):
+def test_a_server_is_paid_once_through_failures_and_a_kill(right_model, tmp_path, finished):
     """Each request fails twice. Then the server hangs at the problem that is asked last."""
     asked, hangs = [], True
 
@@ -80,7 +86,8 @@ def test_a_server_is_paid_once_through_failures_and_a_kill(right_model, tmp_path
         options = "--teacher", llm.url, "--cycles", 2, "--problems-per-cycle", 4
         words = command(tmp_path, right_model, "1234", *options, "--samples-per-prompt", 2)
         log = tmp_path / "run/cycle_1/teacher/answers.jsonl"
-        with subprocess.Popen(words, stderr=subprocess.DEVNULL) as process:
+        on_its_own_ray = [sys.executable, "-m", "haloforge", *words]
+        with subprocess.Popen(on_its_own_ray, stderr=subprocess.DEVNULL) as process:
             try:
                 assert wait_until(lambda: log.exists() and log.read_text().count("\n") == 2, 180)
             finally:
@@ -96,7 +103,7 @@ def test_a_server_is_paid_once_through_failures_and_a_kill(right_model, tmp_path
         assert writers == dict.fromkeys(("p2", "p3", "p4"), "scripted")
 
 
-def test_in_short_cycles_a_local_teacher_answers_first(right_model, tmp_path):
+def test_in_short_cycles_a_local_teacher_answers_first(right_model, tmp_path, finished):
     teacher = make_scripted_model(tmp_path / "teacher", "```python\npr", "int(2)\n```")
     options = "--teacher", teacher, "--cycles", 2, "--problems-per-cycle", 1
     said = finished(command(tmp_path, right_model, "12", *options))
@@ -105,7 +112,7 @@ def test_in_short_cycles_a_local_teacher_answers_first(right_model, tmp_path):
     assert rows["p2"]["shard"].startswith("teacher/") and rows["p1"]["shard"].startswith("cycle_")
 
 
-def test_distillation_moves_the_policy_to_the_teacher(tmp_path):
+def test_distillation_moves_the_policy_to_the_teacher(tmp_path, finished):
     """The policy prints 1 or 2 and the teacher prefers 2, but neither is right."""
     from safetensors.torch import load_file, save_file
     from transformers import AutoTokenizer
@@ -126,9 +133,9 @@ def test_distillation_moves_the_policy_to_the_teacher(tmp_path):
     assert 0 <= last < first / 2
 
 
-def test_distillation_refuses_another_vocabulary(right_model, tmp_path):
+def test_distillation_refuses_another_vocabulary(right_model, tmp_path, here):
     teacher = make_scripted_model(tmp_path / "teacher", *RIGHT_ANSWER[::-1])
     words = command(tmp_path, right_model, "1", "--objective", "distill", "--teacher", teacher)
-    done = subprocess.run(words, capture_output=True, text=True)
+    done = here(*words)
     assert done.returncode == 2 and "has another vocabulary" in done.stderr.splitlines()[-1]
     assert not (tmp_path / "run/cycle_1").exists()

@@ -15,6 +15,7 @@ from haloforge.model.policy import resolve_policy
 from haloforge.observe.observer import Observer
 from haloforge.placement import Fleet
 from haloforge.raft import cycle as loop
+from haloforge.raft import phases
 from haloforge.report.page import write_page
 from haloforge.store.layout import REPORT
 from haloforge.store.shards import read_judged
@@ -105,7 +106,7 @@ def run(tmp_path_factory):
 
     session.engines = engines
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(loop, "update_policy", fake_training)
+        patch.setattr(phases, "update_policy", fake_training)
         loop.raft(session, start, folder / "run")
     observer.close()
     ray.shutdown()

@@ -12,7 +12,7 @@ from haloforge.train.record import Record
 from haloforge.train.settings import TrainSettings
 from haloforge.train.trainer import train
 
-pytestmark = [pytest.mark.ray, pytest.mark.usefixtures("local_ray")]
+pytestmark = [pytest.mark.ray, pytest.mark.usefixtures("shared_ray")]
 VOCABULARY = 2**18
 LONG = 2 * chunk_tokens(VOCABULARY) + 9
 # In the first step one rank has three chunks and the other one. In the second, that one is idle.

@@ -9,7 +9,7 @@ from haloforge.errors import InputError
 from haloforge.tasks.chat import CHATML_TEMPLATE, Encoded, encode_example, render_prompt
 from haloforge.train.examples import encode_rows
 
-pytestmark = [pytest.mark.ray, pytest.mark.usefixtures("local_ray")]
+pytestmark = [pytest.mark.ray, pytest.mark.usefixtures("shared_ray")]
 USER = {"role": "user", "content": "add one"}
 
 

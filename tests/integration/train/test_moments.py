@@ -11,7 +11,7 @@ from haloforge.train.settings import LoraSettings, TrainSettings
 from haloforge.train.trainer import train
 from tests.support.trained import assert_same, losses, weights
 
-pytestmark = [pytest.mark.ray, pytest.mark.usefixtures("local_ray")]
+pytestmark = [pytest.mark.ray, pytest.mark.usefixtures("shared_ray")]
 RATE, STEPS = 1e-3, 3
 
 

@@ -10,7 +10,7 @@ from haloforge.train.settings import LoraSettings, TrainSettings
 from haloforge.train.trainer import train
 from tests.support.trained import ROUNDING, assert_same, losses, weights
 
-pytestmark = [pytest.mark.ray, pytest.mark.usefixtures("local_ray")]
+pytestmark = [pytest.mark.ray, pytest.mark.usefixtures("shared_ray")]
 # Answers of very different lengths: a mean of means would be far off.
 ROWS = [
     {
