@@ -1,7 +1,7 @@
 """RAFT into object storage that refuses each kind of upload in turn, and then none.
 
 `python -m tests.tools.refused_storage` runs it (`make chaos`).
-`tests/unit/store/test_storage_faults.py` has each kind of refusal alone."""
+`tests/integration/store/test_storage_faults.py` has each kind of refusal alone."""
 
 import re
 import subprocess

@@ -2,20 +2,18 @@
 
 import dataclasses
 import time
-from types import SimpleNamespace
 
 import pytest
 
 from haloforge.config import load_settings
-from haloforge.console.progress import Report
 from haloforge.rollout.pool import EnginePool
 from haloforge.runtime.sampling import _EngineWatch, engine_restarts
 from haloforge.runtime.session import Session
+from tests.support.fakes.session import FakeSession
 from tests.support.fakes.sleeping_engine import pool_of
-from tests.support.observing import unobserved
 from tests.support.processes import wait_until
 
-SESSION = SimpleNamespace(report=Report(), observer=unobserved())
+SESSION = FakeSession()
 
 
 @pytest.fixture

@@ -29,6 +29,7 @@ from haloforge.tasks.columns import refuse_misspelt
 from haloforge.tasks.keys import question_digest
 from haloforge.tasks.problems import choose_problems, parse_problem, prompts_digest, read_problems
 from haloforge.tasks.sft import read_sft
+from tests.support.fakes.session import FakeSession
 from tests.support.runs import jsonl
 
 SUM = "Read two integers and print their sum."
@@ -173,7 +174,7 @@ def test_a_benchmark_warns_about_what_an_earlier_stage_trained_on(file, tmp_path
         folder.mkdir()
         record_questions(folder, [question_digest([{"role": "user", "content": question}])], parent)
     problems = read_problems(file(LANGUAGES[1], {"prompt": "New."}))
-    _warn_of_training(SimpleNamespace(report=Report()), SimpleNamespace(folder=raft), problems, "b")
+    _warn_of_training(FakeSession(), SimpleNamespace(folder=raft), problems, "b")
     assert "was trained on 1 of these 2 problems" in capsys.readouterr().err
 
 
