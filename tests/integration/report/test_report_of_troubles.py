@@ -86,18 +86,17 @@ def run(tmp_path_factory):
     flags["raft.reward_threshold"] = 0.5  # or a policy that solves nothing any more ends the run
     settings = load_settings(None, {**flags, "observe.every_s": 1, "verify.cache": False})
     report = Report()
-    observer = Observer(settings.observe, report)
     from transformers import AutoTokenizer
 
     session = FakeSession(
         settings=settings,
         report=report,
-        observer=observer,
         fleet=Fleet(1, 2, 0.5),
         first_token_at=lambda policy: None,
         check_memory=lambda policy, *parts: None,
         tokenizer=lambda base: AutoTokenizer.from_pretrained(base.path),
     )
+    observer = session.observer = Observer(settings.observe, report)  # the newest has the log
 
     def engines(policy):
         pool.policy = policy
