@@ -21,7 +21,7 @@ from haloforge.cli.proxies import bypass_proxies
 from haloforge.console.output import to_stderr
 from haloforge.console.sanitize import visible
 from haloforge.console.secrets import redacted
-from haloforge.errors import HaloforgeError, InfraError, InputError, ResourceError, first_line
+from haloforge.errors import HaloforgeError, InfraError, ResourceError, first_line
 
 EPILOG = (
     "Run `halo-forge COMMAND --help` for a command's options and an example. Give any setting in a "
@@ -142,7 +142,7 @@ def main() -> None:
             to_stderr(traceback.format_exc().rstrip())
             sys.exit(1)
         to_stderr(f"halo-forge: error: {expected}")
-        _point_to_logs(of_ray=not isinstance(expected, InputError))
+        _point_to_logs(of_ray=isinstance(expected, InfraError | ResourceError))
         sys.exit(expected.exit_code)
 
 

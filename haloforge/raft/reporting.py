@@ -43,8 +43,9 @@ def selection_warnings(run: Opened, selection: Selection) -> list[str]:
     lines = signs_of_collapse(folder, selection.health, is_short) if selection.samples else []
     if selection.faults:
         lines.append(f"{selection.faults}; fix them, or leave them out with raft.exclude")
-    steps = StepPlan.of([1] * selection.rows, run.training).num_steps
-    lines += run.schedule.step_warnings(steps, selection.cycle, run.objective)
+    if selection.rows >= run.rules.min_samples:  # otherwise there is no training
+        steps = StepPlan.of([1] * selection.rows, run.training).num_steps
+        lines += run.schedule.step_warnings(steps, selection.cycle, run.objective)
     most, length = run.sampling.most_tokens, run.training.max_length
     if most >= length and (selection.cycle == 1 or not is_short):
         lines.append(

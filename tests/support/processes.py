@@ -6,11 +6,14 @@ from contextlib import contextmanager, suppress
 
 import psutil
 
+from tests.support.forks import forks_of
+
 
 def family(pid):
     """Process `pid` and all that descend from it now; they are told apart from later ones."""
     head = psutil.Process(pid)
-    return [head, *head.children(recursive=True)]
+    found = [head, *head.children(recursive=True)]
+    return found + [fork for each in found for fork in forks_of(each)]
 
 
 def names(processes):

@@ -15,7 +15,7 @@ from tests.support.runs import jsonl
 from tests.support.servers.serving import served
 from tests.support.servers.viewing import viewing
 
-pytestmark = [pytest.mark.ray, pytest.mark.compiler]
+pytestmark = [pytest.mark.ray, pytest.mark.compiler, pytest.mark.fresh_workers]
 # Each cycle takes a trainer's start: two show what the five of the README do.
 TEXT = (ROOT / "README.md").read_text().replace("cycle_5_", "cycle_2_")
 # What a random model writes is never right: here it is, as often as not.

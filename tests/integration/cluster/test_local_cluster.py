@@ -16,7 +16,7 @@ from tests.support.processes import closed_port, names, wait_until
 from tests.support.runs import jsonl, one_by_one
 from tests.support.servers.local_cluster import RAY, SECRET
 
-pytestmark = [pytest.mark.ray, pytest.mark.compiler]
+pytestmark = [pytest.mark.ray, pytest.mark.compiler, pytest.mark.fresh_workers]
 SLEEPS = "import time\ntime.sleep(2)\nprint(sum(map(int, input().split())))"
 TESTS = [{"stdin": "1 2\n", "stdout": "3\n"}]
 ROWS = 12

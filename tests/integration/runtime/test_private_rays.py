@@ -16,7 +16,7 @@ from haloforge.verify.toolchains import box_python
 from tests.support.paths import ROOT
 from tests.support.processes import family, wait_until
 
-pytestmark = [pytest.mark.ray, pytest.mark.compiler]
+pytestmark = [pytest.mark.ray, pytest.mark.compiler, pytest.mark.fresh_workers]
 ONE, OTHER = 54322, 54323  # users without a name
 ENTERED = {"logs": "PermissionError", "sockets": "PermissionError", "token": "PermissionError"}
 REFUSED = {"gcs": "AuthenticationError", "dashboard": "HTTPError", "metrics": "HTTPError"}

@@ -15,6 +15,7 @@ from openai import OpenAI
 
 from tests.support.builders.adapters import random_adapter
 from tests.support.cluster_files import manifest
+from tests.support.forks import forks_of
 from tests.support.processes import free_port, names, wait_until
 from tests.support.servers.local_cluster import RAY, SECRET
 from tests.support.servers.serving import served
@@ -55,6 +56,7 @@ def answer(client, model):
 def engines_of(cluster):
     """The processes with an engine, which nodes of the cluster have started."""
     children = [child for node in cluster.processes() for child in node.children()]
+    children += [fork for child in children for fork in forks_of(child)[:1]]
     return {each for each in children if "AdapterServer" in names([each])}
 
 

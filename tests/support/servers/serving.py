@@ -11,7 +11,7 @@ import psutil
 
 from haloforge.model.policy import resolve_policy
 from haloforge.tasks.chat import end_of_turn_ids, render_prompt
-from tests.support.processes import free_port, wait_until
+from tests.support.processes import family, free_port, wait_until
 
 _START_S = 300
 
@@ -31,7 +31,7 @@ class Server:
     def replicas(self):
         """The processes of Ray Serve's replicas with an engine."""
         found = []
-        for each in psutil.Process(self.process.pid).children(recursive=True):
+        for each in family(self.process.pid):
             with suppress(psutil.Error):  # one that is just ending
                 if "AdapterServer" in " ".join(each.cmdline()):
                     found.append(each)
