@@ -24,7 +24,7 @@ endif
 # anew.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: venv sandbox model libraries servers demo demo-full demo-seeds study test test-quick test-all test-share test-families test-gpu test-gpu-cluster test-gpu-pins lint perf chaos soak clean requirements
+.PHONY: venv sandbox model libraries servers demo demo-full demo-seeds study test test-quick test-all test-share test-families test-real-model test-gpu test-gpu-cluster test-gpu-pins lint perf chaos soak clean requirements
 
 venv: $(STAMP)
 
@@ -109,6 +109,10 @@ test-share: $(TOOLS) sandbox model libraries servers
 # Trains and samples every model family, of which `test-all` has four.
 test-families: $(TOOLS) sandbox
 	ALL_FAMILIES=1 $(BIN)/python -m pytest -n $(WORKERS) tests/integration/cli/test_family_commands.py
+
+# Two benchmarks of a real model in bf16 must agree, which takes long on most CPUs.
+test-real-model: $(TOOLS) sandbox model
+	$(BIN)/python -m pytest tests/real_model
 
 # Trains, samples and swaps on this machine's GPUs, and tells what held: some minutes. It installs
 # nothing: `make venv STACK=gpu` comes first.

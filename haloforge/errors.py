@@ -1,5 +1,8 @@
 """Errors by who can fix them. A bad sample is none: it is data, with an outcome in its verdict."""
 
+UNPARSED = (SyntaxError, ValueError, RecursionError, MemoryError)
+"""What `ast.parse` raises for invalid Python; the last two for code that is nested too deeply."""
+
 
 class HaloforgeError(Exception):
     """Base of all errors that the command line shows as one line, without a traceback."""

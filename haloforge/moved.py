@@ -77,6 +77,10 @@ MOVED = {
 } | {f"haloforge.{old}": f"haloforge.{new}" for old, new in _RENAMED.items()}
 
 NAMES = {
+    "data.mine.python.testing.commands": "data.mine.python.configuration.commands",
+    "data.mine.python.testing.support_files": "data.mine.python.configuration.support_files",
+    "data.mine.python.testing.missing_dependency": "data.mine.python.causes.missing_dependency",
+    "verify.splicing.splice.function_in": "verify.splicing.finding.function_in",
     "benchmark.results.Hardware": "store.machine.Hardware",
     "cli.render.rows.rows_console": "console.output.standard_output",
     "data.adapters.contest.ContestOptions": "tasks.forms.adapter.LanguageOptions",

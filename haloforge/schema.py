@@ -10,6 +10,7 @@ from typing import Any, Literal, get_args
 import pyarrow as pa
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
+from haloforge.errors import UNPARSED as UNPARSED
 from haloforge.languages import PROGRAM_LANGUAGES
 
 Message = dict[str, str]
@@ -18,10 +19,13 @@ JudgeName = Literal["compile", "stdio", "function", "pytest", "program", "projec
 CODE_JUDGES = ("function", "pytest")
 """Judges whose tests are Python code, and so are the answers."""
 TEST_CODE_JUDGES = (*CODE_JUDGES, "program")
-PROJECT_FIELDS = ("project", "files", "solution_files", "placeholder", "test_command", "function")
+Permission = Literal["processes", "loopback", "shared_memory", "writable_tree"]
+PERMISSIONS: tuple[Permission, ...] = get_args(Permission)
+PROJECT_FIELDS = (
+    *("project", "files", "solution_files", "placeholder", "test_command", "function"),
+    *("permissions", "run_skipped"),
+)
 """The fields of a problem that only judge `project` reads."""
-UNPARSED = (SyntaxError, ValueError, RecursionError, MemoryError)
-"""What `ast.parse` raises for invalid Python; the last two for code that is nested too deeply."""
 
 
 class SyntaxValueError(ValueError):
@@ -86,7 +90,8 @@ class Problem(Row):
 
     Judge `project` runs `test_command` in a copy of the folder `project` with `files` added to it.
     The completion becomes the `solution_files`, or replaces the text `placeholder` or the Python
-    `function` (`name` or `Class.name`) in the only one.
+    `function` (`name` or `Class.name`) in the only one. The tests get the `permissions` in the
+    sandbox, and `run_skipped` also runs those that the project has turned off.
     A Python problem may have `test_code` instead. Judge `sql` runs the completion on `database`, a
     SQLite file or a script. `environment` names prepared libraries, in place of those in
     `verify.environment`. `metadata` is any JSON; only custom verifiers read it.
@@ -129,6 +134,8 @@ class Problem(Row):
     test_command: list[str] = []
     database: str | None = None
     function: str | None = None
+    permissions: list[Permission] = []
+    run_skipped: bool = False
 
     @model_validator(mode="before")
     @classmethod

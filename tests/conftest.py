@@ -1,5 +1,6 @@
 """What all tests have: isolation, a tiny Llama with its tokenizer, a run in object storage."""
 
+import gc
 from collections import Counter
 
 import pyarrow.fs as pafs
@@ -11,6 +12,7 @@ from haloforge.store.layout import IDENTITY
 from haloforge.store.remote import run_folder
 from haloforge.store.run import write_atomic
 from tests.support.builders.tiny import RIGHT_ANSWER, make_scripted_model, make_tiny_model
+from tests.support.forks import fork_server
 from tests.support.isolation import isolated
 from tests.support.servers.object_storage import BUCKET, environment, s3_server
 from tests.support.stored_run import RUN
@@ -22,6 +24,7 @@ settings.register_profile(
 )
 settings.load_profile("same")
 _seconds = Counter()
+gc.set_threshold(50_000)  # frequent collections are a sixth of the time of imports
 
 
 def pytest_addoption(parser):
@@ -40,6 +43,26 @@ def pytest_sessionfinish(session):
 @pytest.fixture(scope="session", autouse=True)
 def isolation():
     with isolated():
+        yield
+
+
+@pytest.fixture(scope="session")
+def forks():
+    with fork_server() as variables:
+        yield variables
+
+
+@pytest.fixture(scope="module", autouse=True)
+def quick_workers(request):
+    """Ray's workers are forks, unless the file has the mark `fresh_workers`."""
+    marked = request.node.get_closest_marker
+    is_forked = {"e2e", "integration"} & {*request.path.parts} and not marked("fresh_workers")
+    with pytest.MonkeyPatch.context() as patch:
+        # Ray Train would wait two seconds at each change of its state.
+        patch.setenv("RAY_TRAIN_HEALTH_CHECK_INTERVAL_S", "0.3")
+        if marked("ray") and is_forked:
+            for name, value in request.getfixturevalue("forks").items():
+                patch.setenv(name, value)
         yield
 
 

@@ -1,5 +1,7 @@
 """`halo-forge data mine`."""
 
+import re
+import shlex
 from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -10,6 +12,7 @@ from haloforge.cli.options import FILE, PLACE, setting, settings_of, shared_opti
 from haloforge.cli.starting import names_cluster
 from haloforge.console.names import plural
 from haloforge.console.output import json_option, show, to_stderr
+from haloforge.errors import InputError
 
 if TYPE_CHECKING:
     from haloforge.data.mine.mine import Mined
@@ -24,6 +27,20 @@ if TYPE_CHECKING:
     multiple=True,
     metavar="PATH",
     help="A folder or file of tests in the project; may be repeated.  [default: all tests]",
+)
+@click.option(
+    "--keep",
+    multiple=True,
+    metavar="PATTERN",
+    help="Files to copy although they are ignored or look secret; may be repeated.",
+)
+@click.option("--pytest-args", default="", metavar="TEXT", help="More options for pytest.")
+@click.option(
+    "--variable",
+    "variables",
+    multiple=True,
+    metavar="NAME=VALUE",
+    help="An environment variable for the tests, stored in each problem; may be repeated.",
 )
 @click.option(
     "--test-fraction",
@@ -61,6 +78,9 @@ def mine_command(
     answer_tokens: int,
     as_json: bool,
     fresh: bool,
+    keep: tuple[str, ...] = (),
+    pytest_args: str = "",
+    variables: tuple[str, ...] = (),
     **options: Any,
 ) -> None:
     """Turns the tested functions of a Python project into problems.
@@ -74,6 +94,12 @@ def mine_command(
         halo-forge data mine ../toolz --output problems.jsonl
     """
     settings = settings_of(**options)
+    if wrong := [each for each in variables if not re.match(r"[A-Za-z_]\w*=", each)]:
+        raise InputError(f"--variable: expected NAME=VALUE, not '{wrong[0]}'")
+    try:
+        arguments = shlex.split(pytest_args)
+    except ValueError as error:
+        raise InputError(f"--pytest-args: {error}") from None
     to_stderr(f"Reading {source} ...")
     from haloforge.data.mine.mine import Choices, mine
     from haloforge.model.bases import BUNDLED
@@ -84,19 +110,39 @@ def mine_command(
     def count(text: str) -> int:
         return len(tokenizer.encode(text, add_special_tokens=False, verbose=False))
 
-    choices = Choices(tests, prompt_tokens, answer_tokens, test_fraction)
+    choices = Choices(
+        tests,
+        prompt_tokens,
+        answer_tokens,
+        test_fraction,
+        keep=keep,
+        pytest_args=arguments,
+        variables=variables,
+    )
     mined = mine(source, output, choices, settings, count, names_cluster(settings), fresh)
     show(as_json, lambda: asdict(mined), lambda: _summary(mined, test_fraction))
 
 
 def _summary(mined: "Mined", test_fraction: float) -> str:
+    from haloforge.data.mine.found import REMEDIES
+
     held_out = f"{mined.test_output}: {plural(mined.test_problems, 'problem')} held out"
     if test_fraction and not mined.test_problems:
         held_out += ", since all come from one file"
+    lines = [f"{plural(mined.functions, 'function')}, {plural(mined.tests_passed, 'passing test')}"]
+    for reason, number in mined.left_out.items():
+        remedy = f" ({REMEDIES[reason]})" if reason in REMEDIES else ""
+        lines.append(f"  {number} left out: {reason}{remedy}")
+    for reason, number in mined.tests_left_out.items():
+        lines.append(f"  {plural(number, 'test')} not used: {reason}")
+    for reason, paths in mined.files_left_out.items():
+        shown = ", ".join(paths[:3]) + ", ..." * (len(paths) > 3)
+        lines.append(f"  {plural(len(paths), 'path')} not used: {reason} ({shown})")
+    for name, number in mined.permissions.items():
+        lines.append(f"  {plural(number, 'problem')} with the permission {name}")
     return "\n".join(
         [
-            f"{plural(mined.functions, 'function')}, {plural(mined.tests_passed, 'passing test')}",
-            *(f"  {number} left out: {reason}" for reason, number in mined.left_out.items()),
+            *lines,
             f"{mined.output}: {plural(mined.problems, 'problem')}",
             held_out,
             f"{mined.project}: the copy of the project that they use; keep it beside them",

@@ -22,6 +22,22 @@ def env_group() -> None:
     help="A folder of unpacked crates to use instead of crates.io, such as that of `cargo vendor` "
     "or Debian's /usr/share/cargo/registry.",
 )
+@click.option(
+    "--extra",
+    "extras",
+    multiple=True,
+    metavar="NAME",
+    help="Another extra or dependency group of a Python project; may be repeated.",
+)
+@click.option(
+    "--with",
+    "requirements",
+    multiple=True,
+    metavar="REQUIREMENT",
+    help="Another library, or another version of one, such as 'pytest<9'; may be repeated.",
+)
+@click.option("--no-build", is_flag=True, help="Do not build the Python project itself.")
+@click.option("--no-lock", is_flag=True, help="Ignore the Python project's lock file.")
 @config_option
 @set_option
 @json_option
@@ -32,22 +48,29 @@ def prepare(
     config: Path | None,
     assignments: tuple[str, ...],
     as_json: bool,
+    extras: tuple[str, ...] = (),
+    requirements: tuple[str, ...] = (),
+    no_build: bool = False,
+    no_lock: bool = False,
 ) -> None:
     """Installs libraries once, as a read-only environment.
 
-    Each of MANIFESTS is a requirements.txt, a pyproject.toml, a Cargo.toml, a package.json, a jar
-    file, a folder of jar files, or a folder that C and C++ compilers search for headers. Programs
-    get the libraries with `--set verify.environment=NAME`, or from the `environment` field of their
-    problem.
+    Each of MANIFESTS is a project's folder, a requirements.txt, a Cargo.toml, a package.json, a jar
+    file, a folder of jar files, or a folder that C and C++ compilers search for headers. A Python
+    project is built in a copy, and gets its Python version, locked versions and test dependencies.
+    Programs get the libraries with `--set verify.environment=NAME`, or from the `environment` field
+    of their problem.
 
     \b
     Example:
         halo-forge env prepare data-science requirements.txt
     """
     from haloforge.stages.environments import prepare_environment
+    from haloforge.stages.preparing.project import ProjectOptions
 
     places = settings_of(config, assignments, None).verify.places()
-    folder = prepare_environment(name, manifests, places, to_stderr, crates)
+    options = ProjectOptions(extras, requirements, build=not no_build, lock=not no_lock)
+    folder = prepare_environment(name, manifests, places, to_stderr, crates, options)
     tree = {"name": name, "digest": folder.name, "folder": folder}
     show(as_json, lambda: tree, lambda: f"{name} {folder.name}")
 

@@ -1,5 +1,6 @@
 """Samples through the verifiers, with retries where a process or a node dies."""
 
+import re
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from itertools import islice
@@ -17,7 +18,7 @@ from ray.exceptions import (
 )
 
 from haloforge.console.progress import Stage
-from haloforge.errors import HaloforgeError, InfraError
+from haloforge.errors import HaloforgeError, InfraError, InputError, ResourceError
 from haloforge.groups import JudgedTables, Worked, blocks_in, rows_in, tables_in, tables_of
 from haloforge.observe.observer import Observer
 from haloforge.placement import Fleet
@@ -224,4 +225,7 @@ def cause_of(error: BaseException, title: str) -> HaloforgeError:
                 died = f"a process died ({type(inner).__name__})"
                 return ProcessDiedError(f"{title} stopped: {died}; {_RESUMES}")
         inner = cause or inner.__cause__
+    for kind in (InputError, ResourceError):  # Ray Data keeps only the text of a function's error
+        if lines := re.findall(rf"(?m)^{kind.__module__}\.{kind.__name__}: (.*)", str(error)):
+            return kind(lines[-1])
     return InfraError(f"{title} stopped: {str(error).strip().splitlines()[-1]}; {_RESUMES}")

@@ -12,7 +12,8 @@ from haloforge.runtime.each_node import alive_nodes
 from haloforge.runtime.session import Session
 from haloforge.schema import Outcome, Problem
 from haloforge.tasks.task import Task
-from haloforge.verify.references import reference_samples
+from haloforge.verify.project.commands import split_variables
+from haloforge.verify.references import reference_samples, skip_warning
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.sql.databases import is_script
 from haloforge.verify.verifier import Verifier
@@ -42,25 +43,32 @@ def check_judges(session: Session, problems: Sequence[Problem]) -> None:
         ).remote(settings, [*kinds, *languages.values()], [] if index else references)
         for index, node in enumerate(nodes)
     ]
-    call(checks, "the check of the verifiers stopped")
+    for warning in filter(None, call(checks, "the check of the verifiers stopped")):
+        session.report.warn(warning)
 
 
 def one_of_each_kind(problems: Iterable[Problem]) -> list[Problem]:
-    """One problem for each project, database file, environment and test runner."""
+    """One problem for each project, database file, environment, test runner and permissions."""
     kinds: dict[tuple[object, ...], Problem] = {}
     for each in problems:
         if Task(each).judge.has_files or each.environment:
             file = each.database if each.database and not is_script(each.database) else None
-            kinds.setdefault((each.project, file, each.environment, *each.test_command[:1]), each)
+            runner = split_variables(each.test_command)[1][:1]
+            kind = each.project, file, each.environment, *runner, *each.permissions
+            kinds.setdefault(kind, each)
     return [*kinds.values()]
 
 
-def _check_node(settings: VerifySettings, kinds: list[Problem], references: list[Problem]) -> None:
+def _check_node(
+    settings: VerifySettings, kinds: list[Problem], references: list[Problem]
+) -> str | None:
+    """Returns a warning about the references, if there is one."""
     verifier = Verifier(settings, {problem.problem_id: problem for problem in kinds})
     for problem in (*kinds, *references):
         verifier.check(problem)
     variants, samples = reference_samples(references)
     verifier.use(variants)
+    diagnostics = {}
     for sample in samples:
         verdict = verifier.verify(sample)
         name, reason = (
@@ -74,3 +82,5 @@ def _check_node(settings: VerifySettings, kinds: list[Problem], references: list
                 f"problem {name}: {reason:.600}; `halo-forge verify --references` lists all such "
                 "problems, for raft.exclude and benchmark.exclude"
             )
+        diagnostics[name] = reason
+    return skip_warning(diagnostics)

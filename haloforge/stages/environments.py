@@ -4,26 +4,30 @@ This runs outside the sandbox and may use the network, since manifests are the u
 """
 
 import json
-import os
 import re
 import shutil
 import subprocess
 import sys
 import tempfile
-import tomllib
 import zipfile
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from haloforge.errors import InputError, ResourceError
+from haloforge.errors import InputError
 from haloforge.files.specs import read_text
+from haloforge.stages.preparing.package import MANIFESTS, has_manifest
+from haloforge.stages.preparing.project import ProjectOptions, PythonProject
+from haloforge.stages.preparing.requirements import local_folders, requirement_files
+from haloforge.stages.preparing.tools import find_uv, read_toml, run_tool
 from haloforge.store.cache import cache_folder
 from haloforge.verify import environment
 from haloforge.verify.environment import Record, platform_of
 from haloforge.verify.places import Places, box_python
+from haloforge.verify.project.archives import is_archive
 from haloforge.verify.project.cargo import cargo_of, is_local, toml_text
+from haloforge.verify.project.folders import project_folder
 from haloforge.verify.snapshots import (
     ENVIRONMENTS,
     NAME,
@@ -33,12 +37,11 @@ from haloforge.verify.snapshots import (
 )
 
 KINDS = (
-    "requirements.txt, pyproject.toml, Cargo.toml, package.json, a jar file, or a folder of jars "
-    "or of headers"
+    "a project's folder, requirements.txt, pyproject.toml, setup.py, Cargo.toml, package.json, a "
+    "jar file, or a folder of jars or of headers"
 )
+_SHEBANG = re.compile(rb"\A#!(?:/bin/sh\n'''exec'.*\n.*|/.*/python[\d.]*)\n")
 _BY_SUFFIX = {".txt": "python", ".toml": "rust", ".json": "node", ".jar": "java"}
-_PYPROJECT = "pyproject.toml"
-_FOR_TESTS = ("test", "tests", "testing")
 _HEADERS = {".h", ".hh", ".hpp", ".hxx"}
 _DEBIAN_CRATES = Path("/usr/share/cargo/registry")
 
@@ -49,6 +52,7 @@ def prepare_environment(
     places: Places,
     say: Callable[[str], None],
     crates: Path | None = None,
+    options: ProjectOptions | None = None,
 ) -> Path:
     """Builds the libraries of `manifests` for the toolchains in `places`, and returns the snapshot
     that `name` now stands for. `crates` is a folder of unpacked crates to use instead of crates.io.
@@ -56,20 +60,25 @@ def prepare_environment(
     if not NAME.fullmatch(name):
         raise InputError(f"'{name}' is no name for an environment: use letters, digits, _ . and -")
     by_kind: dict[str, list[Path]] = {}
-    for manifest in manifests:
+    for manifest in map(_manifest_of, manifests):
         by_kind.setdefault(_kind_of(manifest), []).append(manifest.absolute())
     for kind in ("rust", "node"):
         if len(by_kind.get(kind, ())) > 1:
             raise InputError(f"{by_kind[kind][1]}: an environment can have only one such manifest")
+    has_project = any(path.suffix != ".txt" for path in by_kind.get("python", ()))
+    if not has_project and options not in (None, ProjectOptions()):
+        raise InputError("--extra, --with, --no-build and --no-lock need a Python project's folder")
     cache_folder().mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="preparing-", dir=cache_folder()) as scratch:
-        build = _Build(Path(scratch).absolute(), places, crates)
+        build = _Build(Path(scratch).absolute(), places, crates, options or ProjectOptions(), say)
         build.folder.mkdir()
         for kind, paths in by_kind.items():
-            say(f"Preparing {', '.join(path.name for path in paths)} ...")
+            say(f"Preparing {', '.join(path.resolve().name for path in paths)} ...")
             getattr(build, kind)(paths)
-        names = tuple(manifest.absolute().name for manifest in manifests)
-        record = Record(manifests=names, built_for=build.built_for, crates=build.crate_files)
+        names = tuple(manifest.resolve().name for manifest in manifests)
+        record = Record(
+            manifests=names, built_for=build.built_for, crates=build.crate_files, **build.project
+        )
         (build.folder / environment.RECORD).write_text(record.model_dump_json(indent=2))
         files = (p.relative_to(build.folder) for p in build.folder.rglob("*") if p.is_file())
         digest = content_digest(build.folder, map(str, files))
@@ -78,17 +87,32 @@ def prepare_environment(
     return folder
 
 
+def _is_python(folder: Path) -> bool:
+    return has_manifest(folder) or bool(requirement_files(folder))
+
+
+def _manifest_of(path: Path) -> Path:
+    """The folder of a JavaScript or Rust project stands for its manifest."""
+    is_library = any(each.suffix in (*_HEADERS, ".jar") for each in path.glob("*"))
+    others = () if is_library or _is_python(path) else (path / "package.json", path / "Cargo.toml")
+    return next(filter(Path.is_file, others), path)
+
+
 def _kind_of(path: Path) -> str:
     """The name of the method of `_Build` that takes this manifest."""
     if not path.exists():
         raise InputError(f"{path}: no such file or folder; expected {KINDS}")
+    if _is_python(path) or path.name in MANIFESTS or is_archive(str(path)):
+        return "python"
     if path.is_dir():
         if any(path.glob("*.jar")):
             return "java"
         if any(each.suffix in _HEADERS for each in path.rglob("*")):
             return "headers"
+        if any(path.rglob("*.py")):
+            return "python"
     elif path.suffix in _BY_SUFFIX:
-        return "python" if path.name == _PYPROJECT else _BY_SUFFIX[path.suffix]
+        return _BY_SUFFIX[path.suffix]
     raise InputError(f"{path}: expected {KINDS}")
 
 
@@ -97,6 +121,10 @@ class _Build:
     scratch: Path
     places: Places
     crates: Path | None
+    options: ProjectOptions
+    say: Callable[[str], None]
+    project: dict[str, Any] = field(default_factory=dict)
+    """The record's fields about a Python project."""
     built_for: dict[str, str] = field(default_factory=dict)
     crate_files: dict[str, str] = field(default_factory=dict)
 
@@ -105,20 +133,48 @@ class _Build:
         return self.scratch / "environment"
 
     def python(self, manifests: list[Path]) -> None:
+        (self.folder / environment.PYTHON).mkdir()
+        files = [path for path in manifests if path.suffix == ".txt"]
+        projects = {p.parent if p.name in MANIFESTS else p: p for p in manifests if p not in files}
+        if projects:
+            first, *others = projects
+            with project_folder(str(first)) as folder:
+                project = PythonProject(folder, self.scratch, self.places, self.say, others)
+            # A manifest may be given only for its libraries.
+            self._build(project, must_succeed=projects[first].name != "pyproject.toml")
+            project.install(self.folder, self.options, files)
+            self.project["is_complete"] = True
+        else:
+            if (folder := files[0].parent.resolve()) in local_folders(files, folder):
+                self._build(PythonProject(folder, self.scratch, self.places, self.say))
+                shutil.rmtree(self.folder / environment.PYTHON)  # the file installs it whole
+            self._install(files)
         self.built_for["python"] = platform_of("python", self.places)
+        self._finish_python()
+
+    def _build(self, project: PythonProject, must_succeed: bool = True) -> None:
+        self.places = project.places
+        added = project.build(self.folder, self.options.build, must_succeed)
+        roots = [*dict.fromkeys(added.roots)]
+        self.project = {"python": self.places.python, "roots": roots, "links": added.links}
+
+    def _install(self, files: list[Path]) -> None:
         python, target = self.places.python or box_python(), self.folder / environment.PYTHON
-        target.mkdir()
-        if uv := shutil.which("uv", path=f"{Path(sys.executable).parent}:{os.environ['PATH']}"):
+        if uv := find_uv():
             # Hard links into uv's cache would let a later change of that reach the snapshot.
             install = [uv, "pip", "install", "--python", python, "--link-mode", "copy"]
         else:
             install = [sys.executable, "-m", "pip", "--python", python, "install", "--no-compile"]
-        given = []
-        for path in manifests:
-            given += (
-                _requirements(path) if path.name == _PYPROJECT else ["--requirement", str(path)]
-            )
-        _run([*install, "--target", str(target), *given], manifests[0], manifests[0].parent)
+        given = [word for path in files for word in ("--requirement", str(path))]
+        run_tool([*install, "--target", str(target), *given], files[0], files[0].parent)
+
+    def _finish_python(self) -> None:
+        """Removes the paths of this build, so that the same libraries give the same digest."""
+        python, target = self.places.python or box_python(), self.folder / environment.PYTHON
+        for script in filter(Path.is_file, target.glob("bin/*")):
+            script.write_bytes(_SHEBANG.sub(b"#!/usr/bin/env python3\n", script.read_bytes()))
+        for record in target.glob("*.dist-info/RECORD"):
+            record.write_bytes(re.sub(rb"(?m)^\.\./.*\n", b"", record.read_bytes()))
         # Sandboxes cannot write byte code. Packages may ship files that do not compile, on purpose.
         timeless = ["--invalidation-mode", "unchecked-hash", "-s", str(target)]
         subprocess.run([python, "-I", "-m", "compileall", "-qq", "-j0", *timeless, target])
@@ -136,7 +192,7 @@ class _Build:
         (folder / "package.json").write_text(json.dumps(package))
         if (lock := manifest.with_name("package-lock.json")).is_file():
             shutil.copyfile(lock, folder / lock.name)
-        _run(["npm", "install", "--no-audit", "--no-fund", "--include=dev"], manifest, folder)
+        run_tool(["npm", "install", "--no-audit", "--no-fund", "--include=dev"], manifest, folder)
 
     def java(self, manifests: list[Path]) -> None:
         folder = self.folder / environment.JAVA
@@ -180,7 +236,7 @@ class _Build:
         variables = {"RUSTC": str(cargo.with_name("rustc")), "CARGO_TARGET_DIR": str(crate / "out")}
 
         def cargo_says(*words: str) -> str:
-            return _run([str(cargo), *words], manifest, crate, variables, advice)
+            return run_tool([str(cargo), *words], manifest, crate, variables, advice)
 
         built = cargo_says("build", "--release", "--message-format=json-render-diagnostics")
         resolved = json.loads(cargo_says("metadata", "--format-version=1"))["resolve"]
@@ -199,39 +255,9 @@ class _Build:
                         self.crate_files[names[artifact["package_id"]]] = file.name
 
 
-def _toml(manifest: Path) -> dict[str, Any]:
-    try:
-        return tomllib.loads(read_text(manifest))
-    except tomllib.TOMLDecodeError as error:
-        raise InputError(f"{manifest}: not valid TOML ({error})") from None
-
-
-def _requirements(manifest: Path) -> list[str]:
-    """The dependencies in a pyproject.toml, with its extra or group for tests, or else `dev`."""
-    given = _toml(manifest)
-    project = given.get("project", {})
-    tables = project.get("optional-dependencies", {}), given.get("dependency-groups", {})
-    wanted = [name for name in _FOR_TESTS if any(name in table for table in tables)] or ["dev"]
-    found = [*project.get("dependencies", ())]
-    itself = re.compile(rf"(?i){re.escape(project.get('name', ''))}\s*\[(.*)\]")
-    for name in wanted:  # it grows by the groups and extras that these include
-        for each in (each for table in tables for each in table.get(name, ())):
-            if isinstance(each, dict):
-                wanted += {*each.values()} - {*wanted}
-            elif extras := itself.fullmatch(each):
-                wanted += {*re.findall(r"[\w.-]+", extras[1])} - {*wanted}
-            else:
-                found.append(each)
-    if not found:
-        raise InputError(
-            f"{manifest}: expected dependencies under [project] or [dependency-groups]"
-        )
-    return found
-
-
 def _dependencies(manifest: Path) -> dict[str, object]:
     """The crates from registries that a Cargo.toml needs to build and to test."""
-    given = _toml(manifest)
+    given = read_toml(manifest)
     merged: dict[str, object] = {}
     features: dict[str, list[str]] = {}
     for table in (given.get("workspace", {}), given):
@@ -244,21 +270,3 @@ def _dependencies(manifest: Path) -> dict[str, object]:
     if not merged:
         raise InputError(f"{manifest}: expected crates under [dependencies]")
     return merged
-
-
-def _run(
-    argv: Sequence[str],
-    manifest: Path,
-    folder: Path,
-    variables: Mapping[str, str] | None = None,
-    advice: str = "",
-) -> str:
-    """The output of a tool, whose progress and errors go to the terminal."""
-    tool, given = Path(argv[0]).name, {**os.environ, **(variables or {})}
-    try:
-        done = subprocess.run(argv, cwd=folder, env=given, stdout=subprocess.PIPE, text=True)
-    except FileNotFoundError:
-        raise ResourceError(f"{manifest} needs {tool}: apt-get install {tool}") from None
-    if done.returncode:
-        raise InputError(f"{manifest}: {tool} could not install it, as it says above{advice}")
-    return done.stdout

@@ -14,7 +14,7 @@ from haloforge.stages.rescore import judge_all
 from haloforge.store.judged import is_solved
 from haloforge.store.outputs import Outputs, never
 from haloforge.tasks.measured import read_source
-from haloforge.verify.references import reference_samples, reference_settings
+from haloforge.verify.references import reference_samples, reference_settings, skip_warning
 
 
 @dataclass(frozen=True)
@@ -65,6 +65,8 @@ def check_references(session: Session, problems: Sequence[Problem]) -> list[Refe
         verdict = verdicts[key]
         holds = is_solved(verdict.outcome, tested=has_tests(problem))
         results.append(ReferenceResult(problem, str(problem.language), verdict, holds))
+    if warning := skip_warning({r.problem.problem_id: r.verdict.diagnostics for r in results}):
+        session.report.warn(warning)
     return results
 
 

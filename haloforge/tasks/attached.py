@@ -16,12 +16,16 @@ from haloforge.verify.project.archives import is_archive
 from haloforge.verify.snapshots import is_snapshot
 from haloforge.verify.sql.databases import is_script, schema_of
 
-_OWN = {"project": {"project", "files", "placeholder", "function"}, "sql": {"database"}}
+_OWN = {
+    "project": {"project", "files", "placeholder", "function", "permissions"},
+    "sql": {"database"},
+}
 COMMON_WORDS = frozenset({*_OWN["project"], *_OWN["sql"], "environment", "metadata"})
 """Fields whose names are also those of unrelated columns in data sets."""
 _SOURCE = re.compile(r"(.*), (?:line|row) \d+")
 _LANGUAGES = {".py": "python", ".rs": "rust", ".go": "go", ".java": "java", ".ts": "typescript"}
 _LANGUAGES |= dict.fromkeys((".js", ".mjs", ".cjs"), "javascript")
+_LANGUAGES |= dict.fromkeys((".cpp", ".cc", ".cxx", ".h", ".hpp"), "cpp") | {".c": "c"}
 _FILES = "Answer with these files, each in a code block after a line with its path: "
 
 

@@ -7,7 +7,7 @@ from pathlib import PurePosixPath
 from haloforge.verify.blocks import Block, answer_text, blocks
 
 _PATH = re.compile(r"(?<![\w./-])[\w./-]{1,200}\.[A-Za-z]\w{0,9}(?![\w/])")
-_COMMENT = re.compile(r"\s*(?:#|//|/\*|--)")
+_COMMENT = re.compile(r"\s*(?:#(?!\s*(?:include|import)\b)|//|/\*|--)")
 _LABEL_CHARACTERS = 300
 
 

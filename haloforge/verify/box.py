@@ -200,6 +200,7 @@ class Box:
     def _check_memory(self) -> None:
         """Stop the sandbox if its processes together exceed a limit."""
         memory = sum(int(fields[1]) for fields in self._read_proc("statm")) * PAGE
+        memory += self._queued_bytes() if self.limits.loopback and self.guards.namespaces else 0
         free = self.limits.memory_mb * MIB - memory
         if free < 0:
             self._stop("memory")
@@ -208,6 +209,16 @@ class Box:
             self._next_check = now + LOOK_EVERY_S
             self._check_other_limits()
         self._next_memory_check = min(self._next_check, now + max(LEAST_LOOK_S, free / FILL_RATE))
+
+    def _queued_bytes(self) -> int:
+        """The data in the sockets of the sandbox's network, which is in no process's memory."""
+        total = 0
+        for pid in self.processes()[:1]:
+            for table in ("tcp", "udp", "tcp6", "udp6"):
+                with contextlib.suppress(OSError):
+                    for line in Path(f"/proc/{pid}/net/{table}").read_text().splitlines()[1:]:
+                        total += sum(int(size, 16) for size in line.split()[4].split(":"))
+        return total
 
     def _check_other_limits(self) -> None:
         self._measure_starvation()

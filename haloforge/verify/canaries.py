@@ -13,8 +13,8 @@ from typing import Any, Protocol
 
 from haloforge.errors import InfraError
 from haloforge.verify.box import Box
+from haloforge.verify.box_files import BOX
 from haloforge.verify.limits import UNPRIVILEGED, BoxLimits
-from haloforge.verify.spawner import BOX
 from haloforge.verify.toolchains import PYTHON
 
 STARTS_WITHIN_S = 20

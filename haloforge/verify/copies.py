@@ -13,6 +13,7 @@ from haloforge.verify.places import Places
 from haloforge.verify.snapshots import project_tree
 
 _DEFINED = re.compile(rb"(?m)^[ \t]*(?:async )?def (?!__)(\w+)")
+_LINE = re.compile(rb"(?m)^[ \t]+(?!def |async def |class |@|.*super\()(\S.{10,}\S)")
 _SOURCES = ("/usr/src", "/usr/local/src")  # where images like to keep the checkout itself
 _SYSTEM = ("usr/lib/python3*", "usr/local/lib/python3*", "usr/share/python-wheels")
 
@@ -20,20 +21,30 @@ _SYSTEM = ("usr/lib/python3*", "usr/local/lib/python3*", "usr/share/python-wheel
 @functools.cache
 def installed_copies(project: str, places: Places) -> tuple[str, ...]:
     """The real paths of what sandboxes must not read when they test the snapshot `project`: modules
-    with the name and most of the functions of one of its own, their byte code, and all wheels."""
-    own: dict[str, list[set[bytes]]] = {}
+    with the name and much of the code of one of its own, their byte code, and all wheels."""
+    own: dict[str, list[bytes]] = {}
     for name, content in project_tree(project).items():
         if name.endswith(".py") and isinstance(content, bytes):
-            own.setdefault(_module(PurePath(name)), []).append({*_DEFINED.findall(content)})
+            own.setdefault(_module(PurePath(name)), []).append(content)
     hidden = [Path(folder) for folder in _SOURCES if any(Path(folder).glob("*"))]
     for path in _installed(places):
         if path.suffix in (".whl", ".egg"):
             hidden.append(path)
         elif _module(path) in own and os.access(path, os.R_OK):
-            defined = {*_DEFINED.findall(path.read_bytes())}
-            if any(2 * len(names & defined) > len(names) for names in own[_module(path)]):
+            other = path.read_bytes()
+            if any(_is_copy(other, each) for each in own[_module(path)]):
                 hidden += [path, *(path.parent / "__pycache__").glob(f"{path.stem}.*")]
     return tuple(sorted({str(path.resolve()) for path in hidden}))
+
+
+def _is_copy(other: bytes, own: bytes) -> bool:
+    """Names alone prove nothing: a Django app has the modules and methods that Django has."""
+
+    def shared(pattern: re.Pattern[bytes]) -> float:
+        parts = {*pattern.findall(own)}
+        return len(parts.intersection(pattern.findall(other))) / max(1, len(parts))
+
+    return shared(_DEFINED) > 1 / 2 and shared(_LINE) > 1 / 3
 
 
 def _module(path: PurePath) -> str:

@@ -1,7 +1,9 @@
 """A prepared environment: libraries that programs may use, and how each toolchain finds them."""
 
 import functools
+import os
 import platform
+import shutil
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -12,10 +14,13 @@ from haloforge.verify.mirrors import reachable
 from haloforge.verify.places import Places
 from haloforge.verify.snapshots import here
 from haloforge.verify.toolchains import AUTO, Toolchain, select, version
+from haloforge.verify.trees import Tree
 
 RECORD = "environment.json"
 PYTHON, NODE, RUST, JAVA, INCLUDE = "python", "node/node_modules", "rust", "java", "include"
 """The folder of each ecosystem."""
+GENERATED = "generated"
+"""The files that building a Python project made, by their paths in the project."""
 CLASS_PATH = "haloforge-class-path.jar"
 """An empty jar that names all others."""
 # Jars often name missing ones in their manifests, or have annotation processors.
@@ -30,6 +35,21 @@ class Record(BaseModel, frozen=True):
     """By language, the result of `platform_of` on the machine that prepared it."""
     crates: dict[str, str] = {}
     """The library file of each crate that programs can name."""
+    python: str = ""
+    """The interpreter that a project needs, if that is not the system's."""
+    roots: tuple[str, ...] = ()
+    """The folders of a project from which its packages are imported."""
+    links: dict[str, str] = {}
+    """The folder of each package that a project installs under another name."""
+    is_complete: bool = False
+    """It has all that a project's tests need, so they do not get the system's packages."""
+
+    def with_python(self, places: Places) -> Places:
+        """`places` with the project's Python, which another node may have in another folder."""
+        if places.python or not self.python:
+            return places
+        command = "".join(self.built_for["python"].split()[:2])
+        return replace(places, python=shutil.which(self.python) or shutil.which(command) or "")
 
 
 def platform_of(language: str, places: Places) -> str:
@@ -64,7 +84,20 @@ class Environment:
         variables = [(name, str(self.folder / p)) for name, p in paths.items() if self.has(p)]
         # These would start a thread for each core, over the limit.
         variables += [("TOKIO_WORKER_THREADS", "2"), ("RAYON_NUM_THREADS", "2")]
+        places = self.record.with_python(places)
         return replace(places, shown=(str(self.folder),), variables=tuple(variables))
+
+    @functools.cached_property
+    def generated(self) -> Tree:
+        """What a build adds to the project. Extensions are linked, since they can be large."""
+        top = self.folder / GENERATED
+        files: Tree = {
+            str(path.relative_to(top)): str(path) if ".so" in path.suffixes else path.read_bytes()
+            for path in sorted(top.rglob("*"))
+            if path.is_file()
+        }
+        links = self.record.links.items()
+        return files | {name: os.path.relpath(to, Path(name).parent) for name, to in links}
 
     @property
     def rust_flags(self) -> list[str]:
@@ -89,7 +122,7 @@ def load_environment(snapshot: str, places: Places) -> Environment:
     built for other toolchains than this machine has."""
     record = record_of(snapshot)
     for language, built_for in record.built_for.items():
-        if (found := platform_of(language, places)) != built_for:
+        if (found := platform_of(language, record.with_python(places))) != built_for:
             raise ResourceError(
                 f"the environment of {', '.join(record.manifests)} was prepared for {built_for}, "
                 f"but {platform.node()} has {found}: install the same toolchain on every node, "

@@ -1,17 +1,33 @@
 """Completion formats: when a completion ends, what code it holds, and which files that changes."""
 
+import re
+from collections.abc import Callable
 from dataclasses import dataclass
 from textwrap import dedent, indent
-from typing import ClassVar
+from typing import Any, ClassVar
 
 from haloforge.errors import InputError
 from haloforge.schema import Problem
-from haloforge.verify.answer_files import as_completion, fenced, labelled_blocks, labelled_files
+from haloforge.verify.answer_files import (
+    as_completion,
+    fenced,
+    files_of,
+    labelled_blocks,
+    labelled_files,
+)
 from haloforge.verify.blocks import answer_text
-from haloforge.verify.extract import Extracted, Wanted, as_it_stands, extract
+from haloforge.verify.extract import NEUTRAL_TAGS, Extracted, Wanted, as_it_stands, extract
+from haloforge.verify.splicing.finding import function_in
 from haloforge.verify.splicing.functions import decoded, has_function
-from haloforge.verify.splicing.splice import function_in, with_function
+from haloforge.verify.splicing.splice import with_function
 from haloforge.verify.trees import Tree, file_text
+
+Parse = Callable[..., Any]
+"""Calls a function with its arguments in a Python that can parse the project."""
+_EXAMPLE_SOLUTION = re.compile(
+    r"(?:^|/)\.(?:meta/.*(?:example|exemplar|proof|reference)|approaches/|articles/)"
+)
+"""The places in which Exercism keeps solutions."""
 
 
 @dataclass(frozen=True)
@@ -31,12 +47,19 @@ class CompletionFormat:
         """A completion from which `extract` gets the reference solution."""
         return f"```{language}\n{reference.strip()}\n```"
 
-    def prepare(self, tree: Tree) -> None:
+    def prepare(self, tree: Tree, parser: Parse) -> None:
         """Makes a project's files ready for completions. Raises InputError if they do not fit."""
         for name in self.problem.solution_files:
             tree.pop(name, None)  # it may be the original solution
+        reference = self.problem.reference.get(self.problem.language or "", "")
+        solutions = files_of(reference, self.problem.solution_files).values()
+        copies = [code.encode(errors="replace").split() for code in solutions if code.strip()]
+        for name, content in [*tree.items()]:
+            is_copy = len(content) <= 2 * len(reference) and content.split() in copies
+            if is_copy or _EXAMPLE_SOLUTION.search(name):
+                del tree[name]
 
-    def changed_file(self, tree: Tree, name: str, code: str) -> str:
+    def changed_file(self, tree: Tree, name: str, code: str, parser: Parse) -> str:
         """The text of the project's file `name` with the completion's code for it."""
         return code
 
@@ -54,7 +77,11 @@ class FileFormat(CompletionFormat):
         unlabelled = [block for label, block in labelled if not label]
         if 0 < len(unlabelled) < len(labelled):  # the others are tests, or examples of its use
             completion = "\n".join(f"````{block.tag}\n{block.code}````" for block in unlabelled)
-        return extract(completion, language, wanted)
+        if found := extract(completion, language, wanted):
+            return found
+        # The solution file decides the language of a block without a tag, whatever it looks like.
+        untagged = (block.code for _, block in labelled if block.tag.lower() in NEUTRAL_TAGS)
+        return extract("\n".join(fenced(code, language) for code in untagged), language, wanted)
 
 
 class SeveralFilesFormat(CompletionFormat):
@@ -76,12 +103,12 @@ class PlaceholderFormat(FileFormat):
     def completion_of(self, reference: str, language: str) -> str:
         return super().completion_of(dedent(reference), language)
 
-    def prepare(self, tree: Tree) -> None:
+    def prepare(self, tree: Tree, parser: Parse) -> None:
         [name] = self.problem.solution_files
         if file_text(tree, name).count(str(self.problem.placeholder)) != 1:
             raise InputError(f"field 'placeholder': expected it exactly once in {name}")
 
-    def changed_file(self, tree: Tree, name: str, code: str) -> str:
+    def changed_file(self, tree: Tree, name: str, code: str, parser: Parse) -> str:
         """The code is indented like the placeholder, if that begins a line."""
         before, _, after = file_text(tree, name).partition(str(self.problem.placeholder))
         margin, code = before.rpartition("\n")[2], dedent(code).strip("\n")
@@ -99,14 +126,14 @@ class FunctionFormat(CompletionFormat):
     def completion_of(self, reference: str, language: str) -> str:
         return fenced(reference, language)  # a body's strings may depend on its indentation
 
-    def prepare(self, tree: Tree) -> None:
+    def prepare(self, tree: Tree, parser: Parse) -> None:
         [name], function = self.problem.solution_files, str(self.problem.function)
-        if not has_function(_python_source(tree, name), function):
+        if not parser(has_function, _python_source(tree, name), function):
             raise InputError(f"field 'function': {name} defines no {function}")
 
-    def changed_file(self, tree: Tree, name: str, code: str) -> str:
+    def changed_file(self, tree: Tree, name: str, code: str, parser: Parse) -> str:
         """Raises NoFunctionError if the code is neither that function nor a body."""
-        return with_function(_python_source(tree, name), str(self.problem.function), code)
+        return str(parser(with_function, _python_source(tree, name), self.problem.function, code))
 
 
 def format_of(problem: Problem) -> CompletionFormat:

@@ -3,6 +3,8 @@
 Part of the spawner, which runs without this package: only the standard library is available.
 """
 
+from __future__ import annotations
+
 import ctypes
 import os
 import stat
@@ -78,14 +80,15 @@ def restrict(
     writable: list[str],
     abi: int,
     listed: list[str] | None = None,
+    tcp: bool = False,
 ) -> None:
     """Allow reading and executing below `readable` and everything below `writable`; deny the rest.
 
     The rest is what version `abi` of Landlock covers: files, TCP, signals and abstract sockets.
-    The folders below `listed` may only be listed. Missing paths are skipped.
+    The folders below `listed` may only be listed. Missing paths are skipped. `tcp` allows TCP.
     """
     handled = (1 << 13 + (abi >= 2) + (abi >= 3) + (abi >= 5)) - 1
-    scopes = (handled, 3 if abi >= 4 else 0, 3 if abi >= 6 else 0)
+    scopes = (handled, 3 if abi >= 4 and not tcp else 0, 3 if abi >= 6 else 0)
     attributes = (ctypes.c_uint64 * 3)(*scopes)
     size = 24 if abi >= 6 else 16 if abi >= 4 else 8
     ruleset = syscall(CREATE_RULESET, ctypes.addressof(attributes), size)

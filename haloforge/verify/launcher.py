@@ -13,7 +13,7 @@ from importlib import import_module
 from types import ModuleType
 
 from haloforge.errors import InfraError
-from haloforge.verify import guards, interpreter, spawner
+from haloforge.verify import box_files, guards, interpreter, spawner
 from haloforge.verify.process import sealed_file, send_signal
 from haloforge.verify.toolchains import PYTHON
 
@@ -60,13 +60,14 @@ class Launcher:
         environment: Mapping[str, str],
         folder: str = "",
         python: str = "",
+        options: Sequence[str] = PYTHON[1:],
     ) -> None:
         self._channel, other = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         self._channel.settimeout(WITHIN_S)
-        modules = (*FUNCTION, guards, interpreter, spawner)
+        modules = (*FUNCTION, guards, box_files, interpreter, spawner)
         texts = [(module.__name__, inspect.getsource(module)) for module in modules]
         text = TEXT.format(texts=texts, interpreter=interpreter.__name__)
-        argv = [*command, python or PYTHON[0], *PYTHON[1:], "-", str(other.fileno()), folder]
+        argv = [*command, python or PYTHON[0], *options, "-", str(other.fileno()), folder]
         self.alive = True
         """False once it has died and starts no more sandboxes."""
         with contextlib.ExitStack() as failed:

@@ -54,6 +54,13 @@ class BoxLimits:
     open_files: int = OPEN_FILES
     writes: bool = False
     """A single process may write to its folder in every tier, not only in that with namespaces."""
+    loopback: bool = False
+    """It gets a private network with only a loopback interface."""
+    shared_memory: bool = False
+    """It gets a private /dev/shm, which counts as files. This needs `Places.hosts_tests`."""
+    only_fixed: tuple[str, ...] | None = None
+    """If given, only these files of the fixed tree are read-only."""
+    spare_addresses_mb: int = SPARE_ADDRESSES_MIB
 
 
 def compile_limits(settings: VerifySettings) -> BoxLimits:
@@ -93,7 +100,7 @@ def kernel_cpu_s(limits: BoxLimits) -> int:
 def rlimits(limits: BoxLimits, namespaces: bool) -> dict[int, int]:
     """The kernel's limits for each process, none above the host's own."""
     wanted = {
-        resource.RLIMIT_AS: (limits.memory_mb + SPARE_ADDRESSES_MIB) * MIB,
+        resource.RLIMIT_AS: (limits.memory_mb + limits.spare_addresses_mb) * MIB,
         resource.RLIMIT_CPU: kernel_cpu_s(limits),
         resource.RLIMIT_FSIZE: limits.file_mb * MIB,
         resource.RLIMIT_NOFILE: limits.open_files,

@@ -61,6 +61,10 @@ class Places:
     """Environment variables in sandboxes, by which tools find those folders."""
     hidden: tuple[str, ...] = ()
     """Files and folders among all these that sandboxes may not read, by their real paths."""
+    hosts_tests: bool = False
+    """Sandboxes run a project's tests, so they have a user, a /tmp and a fixed hash seed."""
+    system_packages: bool = True
+    """Whether Python can import the packages that are installed with the interpreter."""
 
     def find(self, program: str) -> Path | None:
         """The real path of a program that sandboxes can run, None if there is none. Raises
@@ -97,12 +101,16 @@ class Places:
         # pyenv's builds look for libpython in the folder in which they were installed.
         return Interpreter(("env", f"LD_LIBRARY_PATH={home}/lib", command), folders)
 
+    def python_version(self) -> tuple[int, ...]:
+        """The major and minor version of the Python of sandboxes."""
+        return tuple(map(int, _python_facts(self.python or box_python())[2].split(".")))
+
     def packages(self) -> dict[str, str]:
         """What contests let answers import, as this process has it, by its path in sandboxes.
 
         Nothing if the sandboxes' interpreter is the user's; no numpy if it has another version.
         """
-        if self.python:
+        if self.python or not self.system_packages:
             return {}
         same = ".".join(map(str, sys.version_info[:2])) == _python_facts(box_python())[2]
         names = ("sortedcontainers", "numpy") if same else ("sortedcontainers",)

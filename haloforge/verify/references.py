@@ -1,9 +1,10 @@
 """Checks reference solutions: each must pass the tests of its problem."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from haloforge.schema import Problem, Verdict
+from haloforge.verify.project.judge import SKIPS
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.toolchains import AUTO
 from haloforge.verify.verifier import Verifier
@@ -40,3 +41,15 @@ def check_references(
         (problem.problem_id, str(problem.language), Verdict(**verifier.verify(sample)))
         for problem, sample in zip(variants.values(), samples, strict=True)
     ]
+
+
+def skip_warning(diagnostics: Mapping[str, str]) -> str | None:
+    """A warning if references passed without all of their tests, given by problem id."""
+    skipping = [name for name, text in diagnostics.items() if text.startswith(SKIPS)]
+    if not skipping:
+        return None
+    more = f" and {len(skipping) - 1} more of those checked" if skipping[1:] else ""
+    return (
+        f"warning: problem {skipping[0]}{more}: {diagnostics[skipping[0]]}, so wrong completions "
+        'may pass; add `"run_skipped": true` to such problems to run those tests'
+    )

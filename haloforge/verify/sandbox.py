@@ -13,7 +13,6 @@ and an unprivileged user, even if the host's is root. Tier `unsafe` has only the
 import importlib.util
 import marshal
 import os
-import resource
 import shutil
 import sys
 import tempfile
@@ -29,11 +28,12 @@ from typing import Any
 
 from haloforge.errors import HaloforgeError, InfraError, ResourceError
 from haloforge.languages.cpp import HEADERS
-from haloforge.schema import is_inside
+from haloforge.schema import PERMISSIONS, Permission, is_inside
 from haloforge.verify import canaries
 from haloforge.verify.box import Box
+from haloforge.verify.box_files import FIXED_TREE, SHARED_MEMORY, STDOUT, TEMPORARY, TREE
 from haloforge.verify.guards import landlock_version
-from haloforge.verify.hiding import around, covering
+from haloforge.verify.hiding import around
 from haloforge.verify.launcher import Launcher
 from haloforge.verify.limits import (
     MIB,
@@ -41,7 +41,6 @@ from haloforge.verify.limits import (
     UNPRIVILEGED,
     BoxLimits,
     Guards,
-    hard_limited,
     rlimits,
     run_limits,
 )
@@ -49,8 +48,9 @@ from haloforge.verify.places import SYSTEM, Places
 from haloforge.verify.process import RunResult, sealed_file
 from haloforge.verify.seccomp import seccomp_filter
 from haloforge.verify.settings import VerifySettings
-from haloforge.verify.spawner import BOX, FIXED_TREE, PACKAGES, STDOUT, TREE
+from haloforge.verify.spawner import LIBRARIES, PACKAGES
 from haloforge.verify.toolchains import PYTHON, programs
+from haloforge.verify.wrappers import DEVICES, in_bubblewrap, unprivileged
 
 BUBBLEWRAP, LANDLOCK, UNSAFE = "bubblewrap", "landlock", "unsafe"
 TIERS = {
@@ -68,54 +68,20 @@ ENVIRONMENT = {
 }
 # Symbols are resolved once, in the spawner, not in each sandbox.
 SPAWNER_ENVIRONMENT = {**ENVIRONMENT, "LD_BIND_NOW": "1"}
-DEVICES = ("/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom")
 SYSTEM_FILES = (
     "/etc/alternatives",
     "/etc/ld.so.cache",
     "/etc/mono",
     *map(str, Path("/etc").glob("java-*-openjdk")),
 )
+TEST_FILES = ("/etc/mime.types", "/etc/protocols", "/etc/services")
+TEST_ENVIRONMENT = {"USER": "nobody", "LOGNAME": "nobody", "PYTHONHASHSEED": "0"}
 MONO = "mono"
 """The runtime of C#, which does not start without /proc/self/maps."""
 CANARY_SETTINGS = VerifySettings(
     run_wall_s=20, run_memory_mb=256, processes=32, output_kb=64, file_mb=4
 )
 CANARY_LIMITS = run_limits(CANARY_SETTINGS)
-
-
-def _unprivileged() -> list[str]:
-    """The prefix of the spawner's command: an unlimited stack, and an unprivileged user."""
-    stack = hard_limited(resource.RLIMIT_STACK, resource.RLIM_INFINITY)
-    size = "unlimited" if stack == resource.RLIM_INFINITY else stack
-    argv = ["prlimit", f"--stack={size}", "--"]
-    if os.geteuid() == 0:
-        ids = [f"--reuid={UNPRIVILEGED}", f"--regid={UNPRIVILEGED}", "--clear-groups"]
-        argv += ["setpriv", *ids, "--"]
-    return argv
-
-
-def _bubblewrap(program: str, folders: Mapping[str, str], hidden: Sequence[str] = ()) -> list[str]:
-    """The command that mounts `folders`, from their path in sandboxes to that on the host, without
-    what is `hidden` in them."""
-    argv = [program, "--unshare-user", "--unshare-all", "--as-pid-1", "--new-session"]
-    argv += ["--cap-add", "CAP_SYS_ADMIN", "--perms", "0755", "--dir", "/etc"]
-    argv += ["--perms", "0755", "--dir", "/dev"]
-    for name, path in folders.items():
-        if Path(path).is_symlink():
-            argv += ["--symlink", str(Path(path).readlink()), name]
-        else:
-            argv += ["--ro-bind-try", path, name]  # the headers' folder may be deleted
-    argv += covering(folders, hidden)
-    for name in DEVICES:
-        argv += ["--dev-bind", name, name]
-    argv += ["--perms", "0755", "--dir", BOX, "--perms", "0755", "--dir", "/proc"]
-    # Scripts like to open /dev/stdin, which usually links into /proc.
-    argv += ["--symlink", "/proc/stdin", "/dev/stdin", "--symlink", "/dev/null", "/dev/stderr"]
-    # A sandbox that prints into a file mounts that here.
-    argv += ["--dev-bind", "/dev/null", STDOUT]
-    if not any(name.startswith("/tmp/") for name in folders):  # compilers or packages in there
-        argv += ["--symlink", BOX, "/tmp"]
-    return [*argv, "--remount-ro", "/", "--"]
 
 
 class Sandbox:
@@ -194,6 +160,12 @@ class Sandbox:
                 f"{INSTALL}, and allow user namespaces"
             )
 
+    @property
+    def permissions(self) -> tuple[Permission, ...]:
+        """What this tier can give to a project's tests without opening the host to them."""
+        is_landlock = self.guards.landlock and not self.guards.namespaces
+        return ("processes", "writable_tree") if is_landlock else PERMISSIONS
+
     def with_places(self, places: Places) -> "Sandbox":
         """Sandboxes of the same tier that see other `places`. They have a spawner of their own."""
         other = Sandbox(self.tier, self._bubblewrap, self._copy, self.guards)
@@ -221,12 +193,15 @@ class Sandbox:
         limits: BoxLimits,
         executable: str = "",
         into_file: bool = False,
+        variables: Mapping[str, str] = MappingProxyType({}),
     ) -> RunResult:
         """Run `argv` in a new sandbox (see `start`) to its end, its deadline or another limit.
 
         Raises InfraError if the sandbox itself fails; whatever the program does is in the result.
         """
-        with self.start(argv, files, stdin, limits, executable, into_file=into_file) as box:
+        with self.start(
+            argv, files, stdin, limits, executable, into_file=into_file, variables=variables
+        ) as box:
             return box.wait()
 
     def start(
@@ -238,6 +213,7 @@ class Sandbox:
         executable: str = "",
         streams: Mapping[int, int] = MappingProxyType({}),
         into_file: bool = False,
+        variables: Mapping[str, str] = MappingProxyType({}),
     ) -> Box:
         """Start `argv` in a new sandbox whose working folder holds `files`, from name to content.
 
@@ -245,7 +221,7 @@ class Sandbox:
         `executable` is the command that /proc/self/exe links to. `streams` are more descriptors for
         the program, from its number there, at least 3, to the number here. With `into_file` the
         program prints into a file, as in contests; the result lacks that output if the program was
-        killed. Raises InfraError if the sandbox does not start.
+        killed. `variables` are added to its environment. Raises InfraError if it does not start.
         """
         self.require(executable)
         if wrong := [n for n in files if n not in (TREE, FIXED_TREE) and not is_inside(n)]:
@@ -283,6 +259,7 @@ class Sandbox:
                 "executable": str(self.places.find(executable)) if executable else "",
                 "maps": executable == MONO,
                 "into_file": into_file,
+                "variables": dict(variables),
                 **self._guard_settings(limits, len(stdin), into_file, executable == MONO),
             }
             request_file = file(marshal.dumps(request, 2))
@@ -301,35 +278,45 @@ class Sandbox:
         """The part of a request that sets up the guards; `stdin` is the input's size in bytes."""
         guards, single, landlock = self.guards, limits.single_process, landlock_version()
         more_readable = ("/proc", HEADERS, PACKAGES) if guards.namespaces else ()
+        loopback, scratch = limits.loopback and guards.namespaces, []
+        if self.places.hosts_tests and guards.namespaces:
+            scratch = [TEMPORARY, SHARED_MEMORY] if limits.shared_memory else [TEMPORARY]
         rules = {
             "own_writable": guards.namespaces or not single or limits.writes,
             "readable": [*self._readable, *more_readable],
-            "writable": [*DEVICES, STDOUT] if into_file else list(DEVICES),
+            "writable": [*DEVICES, *scratch, *([STDOUT] if into_file else [])],
+            "tcp": loopback,
             "abi": landlock,
             "listed": self._listed,
         }
         instead = None if guards.namespaces else landlock if guards.landlock else 0
         return {
+            "loopback": loopback,
+            "scratch": scratch,
+            "only_fixed": limits.only_fixed,
             # Input and output are files in the same tmpfs.
             "size": limits.file_mb * MIB + stdin + into_file * limits.output_kb * 1024,
             "inodes": limits.files,
             "rlimits": rlimits(limits, guards.namespaces) if guards.limits else {},
             "landlock": rules if guards.landlock and landlock else None,
-            "seccomp": seccomp_filter(single, None, instead, mono) if guards.seccomp else b"",
+            "seccomp": seccomp_filter(single, None, instead, mono, loopback)
+            if guards.seccomp
+            else b"",
         }
 
     def _running_launcher(self) -> Launcher:
         if self._launcher and self._launcher.alive:
             return self._launcher
         self.close()
-        command, folder = _unprivileged(), ""
+        command, folder = unprivileged(), ""
         names = [*SYSTEM, *SYSTEM_FILES, *self.places.folders(programs())]
+        names += TEST_FILES if self.places.hosts_tests else ()
         host = {name: name for name in names if Path(name).exists()}
         self._readable = [name for name in host if not Path(name).is_symlink()]
         if self.guards.namespaces:
             headers = {HEADERS: str(self._headers)} if self._headers else {}
             mounts = host | self.places.packages() | headers
-            command += _bubblewrap(self._bubblewrap, mounts, self.places.hidden)
+            command += in_bubblewrap(self._bubblewrap, mounts, self.places)
         elif self.guards.landlock and not landlock_version():
             raise InfraError("the kernel has no Landlock")
         else:
@@ -341,8 +328,13 @@ class Sandbox:
                     os.chown(path, UNPRIVILEGED, UNPRIVILEGED)
         variables = {**dict(self.places.variables), "PATH": self.places.path(programs())}
         environment = {**SPAWNER_ENVIRONMENT, **variables}
+        environment[LIBRARIES] = environment.pop("PYTHONPATH", "")
+        options = [*PYTHON[1:], *([] if self.places.system_packages else ["-S"])]
+        if self.places.hosts_tests:
+            environment |= TEST_ENVIRONMENT
+            options[options.index("-I")] = "-s"  # isolated mode would ignore the hash seed
         *before, python = self.places.interpreter().command
-        self._launcher = Launcher([*command, *before], environment, folder, python)
+        self._launcher = Launcher([*command, *before], environment, folder, python, options)
         return self._launcher
 
 

@@ -86,6 +86,8 @@ SCHEDULING = {
     "sched_setparam": (142, 118),
     "sched_setattr": (314, 274),
 }
+# make sets the ids of its children to its own, which a user namespace without a mapping refuses.
+RESET_IDS, UNMAPPED_ID = {"setresuid": (117, 147), "setresgid": (119, 149)}, 65534
 SETPRIORITY, PRIO_PROCESS = (141, 140), 0
 PRCTL, PR_SET_PDEATHSIG = (157, 167), 1  # ends a program with its sandbox
 # The owner of a pipe can be sent any signal.
@@ -129,6 +131,8 @@ CLONE_THREAD = 0x00010000
 # NEWTIME, NEWNS, NEWCGROUP, NEWUTS, NEWIPC, NEWUSER, NEWPID, NEWNET
 CLONE_NEW = 0x00000080 | 0x00020000 | 0x02000000 | 0x04000000 | 0x08000000 | 0x70000000
 X32_BIT = 0x40000000
+AF_INET, AF_INET6, IPPROTO_TCP, IPPROTO_UDP = 2, 10, 6, 17
+SOCK_STREAM, SOCK_DGRAM, SOCK_NONBLOCK, SOCK_CLOEXEC = 1, 2, 0x800, 0x80000
 
 LOAD, AND, JEQ, JGE, JSET, RETURN = 0x20, 0x54, 0x15, 0x35, 0x45, 0x06
 ARCH_OFFSET, NR_OFFSET, ARG_OFFSET, ARG_SIZE = 4, 0, 16, 8  # of struct seccomp_data, little endian
@@ -173,13 +177,14 @@ def seccomp_filter(
     machine: str | None = None,
     landlock: int | None = None,
     mono: bool = False,
+    loopback: bool = False,
 ) -> bytes:
     """The BPF program, an array of `struct sock_filter`, with OWN_PID as a placeholder.
 
     `landlock` is the version of Landlock, 0 if none, for a sandbox without namespaces; None with
     them. Mono prints a complaint into the program's output if it cannot set a thread's scheduler,
-    so with `mono` that call does nothing and reports success. Raises ResourceError on machines
-    other than x86_64 and aarch64.
+    so with `mono` that call does nothing and reports success. `loopback` allows TCP and UDP, for a
+    sandbox with its own network. Raises ResourceError on machines other than x86_64 and aarch64.
     """
     machine = machine or platform.machine()
     if machine not in AUDIT_ARCH:
@@ -190,12 +195,24 @@ def seccomp_filter(
     program += _op(LOAD, NR_OFFSET)
     if machine == "x86_64":  # the x32 ABI has other numbers for the same calls
         program += _op(JGE, X32_BIT, 0, 1) + _return(errno.ENOSYS)
+    if loopback:  # Unix sockets stay denied: a read-only mount does not stop connections to them
+        flags = (0, SOCK_CLOEXEC, SOCK_NONBLOCK, SOCK_CLOEXEC | SOCK_NONBLOCK)
+        program += _case(
+            DENIED["socket"][column],
+            _one_of(0, AF_INET, AF_INET6),
+            _one_of(1, *(kind | flag for kind in (SOCK_STREAM, SOCK_DGRAM) for flag in flags)),
+            _one_of(2, 0, IPPROTO_TCP, IPPROTO_UDP),
+            allow,
+        )
     for numbers in DENIED.values():
         program += _deny(numbers[column])
     # Compilers signal their children. Namespaces or Landlock, from version 6, confine that.
     if single_process or landlock in range(6):
         for numbers in SIGNALS.values():
             program += _case(numbers[column], _one_of(0, OWN_PID), allow)
+    if landlock is None and not single_process:
+        for numbers in RESET_IDS.values():
+            program += _case(numbers[column], _one_of(1, UNMAPPED_ID), _return(0))
     if mono:
         program += _deny(SCHEDULING["sched_setscheduler"][column], 0)
     for numbers in SCHEDULING.values():

@@ -154,5 +154,10 @@ def _open_to_sandboxes(folder: Path) -> None:
 def project_tree(location: str) -> Tree:
     """The files of a project's snapshot, which callers must not change."""
     folder = here(location)
-    files = (path for path in sorted(folder.rglob("*")) if path.is_file())
-    return {str(path.relative_to(folder)): path.read_bytes() for path in files}
+    return {
+        str(path.relative_to(folder)): str(path.readlink())
+        if path.is_symlink()
+        else path.read_bytes()
+        for path in sorted(folder.rglob("*"))
+        if path.is_symlink() or path.is_file()
+    }

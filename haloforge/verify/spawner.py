@@ -27,11 +27,24 @@ import math
 import os
 import resource
 import signal
+import site
 import socket
-import stat
+import struct
 import sys
 from typing import Any, NoReturn
 
+from haloforge.verify.box_files import (
+    BOX,
+    FIXED_TREE,
+    STDOUT,
+    TEMPORARY,
+    copy,
+    fix_files,
+    fix_tree,
+    mount_folder,
+    write_files,
+    write_tree,
+)
 from haloforge.verify.guards import (
     PR_SET_CHILD_SUBREAPER,
     bind_to_parent,
@@ -45,14 +58,9 @@ from haloforge.verify.guards import (
 )
 from haloforge.verify.interpreter import Program, finish, hide, python
 
-BOX = "/box"
-STDOUT = "/dev/stdout"
 PACKAGES = "/packages"
-TREE, FIXED_TREE = ".", "./"
-"""The names of a request's files that hold a whole tree (see `trees.py`). The program cannot change
-the second one, but can create files beside its top entries."""
-ALL_IS_STACK = "10000-20000 ---p 0 00:00 0\n20000-ffffffffffff rw-p 0 00:00 0 [stack]\n"
-"""A /proc/self/maps that tells nothing, but lets libc work out the bounds of the main stack."""
+LIBRARIES = "HALOFORGE_LIBRARIES"
+"""The variable that brings PYTHONPATH, which must not affect the spawner's own imports."""
 READY = b"ready"
 MOST_FDS = 250
 COUNT_EVERY_S = 0.02
@@ -66,8 +74,8 @@ PRELOADED = (
 CLONE = {"x86_64": 56, "aarch64": 220}
 PIDFD_OPEN = 434  # conda's Python has no `os.pidfd_open`
 CLONE_PIDFD, CLONE_NEWNS, CLONE_NEWIPC = 0x1000, 0x20000, 0x8000000
-CLONE_NEWUSER, CLONE_NEWPID = 0x10000000, 0x20000000
-MS_RDONLY, MS_NOSUID, MS_NODEV, MS_REMOUNT, MS_BIND = 1, 2, 4, 32, 4096
+CLONE_NEWUSER, CLONE_NEWPID, CLONE_NEWNET = 0x10000000, 0x20000000, 0x40000000
+SIOCSIFFLAGS, IFF_UP = 0x8914, 1
 SIG_DFL, SIG_IGN, SIG_SETMASK, NO_SIGNALS = 0, 1, 2, bytes(128)
 SIGKILL, SIGPIPE, SIGTERM, SIGCHLD, SIGXFSZ = 9, 13, 15, 17, 25
 
@@ -82,11 +90,7 @@ def main(codes: list[int]) -> Program:
     os.environ.pop("LD_LIBRARY_PATH", None)  # it is meant for this interpreter, not for compilers
     libc.signal(SIGCHLD, SIG_IGN)  # the kernel reaps sandboxes
     signal.pthread_sigmask(signal.SIG_SETMASK, {signal.SIGINT, signal.SIGTERM})
-    if os.path.isdir(shared + PACKAGES):
-        sys.path.append(shared + PACKAGES)
-    if packages := os.environ.get("PYTHONPATH"):  # those of an environment precede the system's
-        system = (at for at, path in enumerate(sys.path) if "packages" in path)
-        sys.path.insert(next(system, len(sys.path)), packages)
+    add_packages(shared + PACKAGES)
     for name in PRELOADED.split():
         __import__(name)
     hide()
@@ -119,6 +123,20 @@ def main(codes: list[int]) -> Program:
             os.close(pidfd.value)
         for fd in fds:
             os.close(fd)
+
+
+def add_packages(bundled: str) -> None:
+    """Put an environment's packages before the system's, which `python -S` leaves out."""
+    sys.path[:] = filter(None, sys.path)
+    if sys.flags.no_site:
+        site.setquit()
+        site.sethelper()
+    elif os.path.isdir(bundled):
+        sys.path.append(bundled)
+    if packages := os.environ.pop(LIBRARIES, ""):
+        os.environ["PYTHONPATH"] = packages
+        system = (at for at, path in enumerate(sys.path) if "packages" in path)
+        sys.path.insert(next(system, len(sys.path)), packages)
 
 
 def end(shared: str) -> NoReturn:
@@ -215,13 +233,6 @@ def watch(
     report(status, line % (ended, usage.ru_maxrss * 1024, cpu_ms, full, terminated, crowded))
 
 
-def copy(source: int, target: int, size: int) -> None:
-    """Copy up to `size` bytes of a file, whose offset stays: other sandboxes may be reading it."""
-    done = 0
-    while done < size and (more := os.sendfile(target, source, done, size - done)):
-        done += more
-
-
 def report(status: int, line: bytes) -> NoReturn:
     """End a sandbox's first process with its status line: JSON, or an error message."""
     os.write(status, line + b"\n")
@@ -294,9 +305,15 @@ def enter(fds: list[int], folder: str, first: int, failure: int) -> Program:
         else:
             mount_folder(request, fds)
         if FIXED_TREE in request["files"]:
-            fix_tree(write_tree(fds[request["files"].pop(FIXED_TREE)], folder), folder, not first)
+            names = write_tree(fds[request["files"].pop(FIXED_TREE)], folder)
+            if request["only_fixed"] is None:
+                fix_tree(names, folder, not first)
+            else:
+                fix_files(request["only_fixed"], folder, not first)
         if not first:
             call("unshare", CLONE_NEWUSER)  # each sandbox has its own count of processes
+            if request["loopback"]:
+                start_loopback()
         write_files(request["files"], fds, folder)
         os.chdir(folder)
         os.setsid()
@@ -311,7 +328,8 @@ def enter(fds: list[int], folder: str, first: int, failure: int) -> Program:
         for key, value in request["rlimits"].items():
             resource.setrlimit(key, (value, value))
         call("sigprocmask", SIG_SETMASK, NO_SIGNALS, None)
-        os.environ["HOME"] = os.environ["TMPDIR"] = folder
+        os.environ["HOME"] = os.environ["TMPDIR"] = TEMPORARY if request["scratch"] else folder
+        os.environ.update(request["variables"])
         if request["seccomp"]:
             install_filter(request["seccomp"])
         if request["python"] is None:
@@ -323,70 +341,11 @@ def enter(fds: list[int], folder: str, first: int, failure: int) -> Program:
     return python(request["argv"], request["python"])
 
 
-def mount_folder(request: dict[str, Any], fds: list[int]) -> None:
-    """Mount a new tmpfs: a part of it is the sandbox's folder, the rest is read-only in /proc."""
-    options = f"mode=0755,size={request['size']},nr_inodes={request['inodes']}"
-    safe = MS_NOSUID | MS_NODEV
-    call("mount", b"box", b"/proc", b"tmpfs", safe, options.encode())
-    os.mkdir("/proc/box")
-    if stat.S_ISREG(os.fstat(fds[request["streams"][0]]).st_mode):
-        write_files({"stdin": request["streams"][0]}, fds, "/proc")  # /dev/stdin links to it
-    if request["into_file"]:
-        os.close(os.open("/proc/stdout", os.O_CREAT | os.O_WRONLY, 0o644))
-        call("mount", b"/proc/stdout", STDOUT.encode(), None, MS_BIND, None)
-    if request["executable"]:
-        os.mkdir("/proc/self")
-        os.symlink(request["executable"], "/proc/self/exe")
-    if request["maps"]:
-        with open("/proc/self/maps", "w") as maps:
-            maps.write(ALL_IS_STACK)
-    call("mount", b"/proc/box", BOX.encode(), None, MS_BIND, None)
-    call("mount", None, b"/proc", None, MS_REMOUNT | MS_BIND | MS_RDONLY | safe, None)
-
-
-def write_files(files: dict[str, int], fds: list[int], folder: str) -> None:
-    """Copy the descriptors at these indexes into files in `folder`."""
-    for name, index in list(files.items()):
-        if name == TREE:
-            files.update(dict.fromkeys(write_tree(fds[index], folder), index))
-            continue
-        if "/" in name:
-            os.makedirs(os.path.dirname(f"{folder}/{name}"), exist_ok=True)
-        file = os.open(f"{folder}/{name}", os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o755)
-        copy(fds[index], file, os.fstat(fds[index]).st_size)
-        os.close(file)
-
-
-def write_tree(source: int, folder: str) -> list[str]:
-    """Create the files and links of a packed tree in `folder`, and return their paths."""
-    tree = marshal.loads(os.pread(source, os.fstat(source).st_size, 0))
-    for name, content in tree.items():
-        path = f"{folder}/{name}"
-        os.makedirs(os.path.dirname(path), exist_ok=True)
-        if isinstance(content, str):
-            os.symlink(content, path)
-            continue
-        with open(os.open(path, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o755), "wb") as file:
-            file.write(content)
-    return list(tree)
-
-
-def fix_tree(names: list[str], folder: str, mounts: bool) -> None:
-    """Make these files read-only. Without `mounts` that is done by their modes, which the program
-    may not change, but it can then still rename the top entries."""
-    for top in {name.partition("/")[0] for name in names}:
-        path = f"{folder}/{top}"
-        if os.path.islink(path):
-            continue
-        if mounts:
-            call("mount", path.encode(), path.encode(), None, MS_BIND, None)
-            flags = MS_REMOUNT | MS_BIND | MS_RDONLY | MS_NOSUID | MS_NODEV
-            call("mount", None, path.encode(), None, flags, None)
-            continue
-        for inner, folders, files in os.walk(path):
-            for name in (*folders, *files):
-                os.chmod(f"{inner}/{name}", 0o555)
-        os.chmod(path, 0o555)
+def start_loopback() -> None:
+    """Give this sandbox a network that it shares with neither the host nor other sandboxes."""
+    call("unshare", CLONE_NEWNET)
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as control:
+        fcntl.ioctl(control, SIOCSIFFLAGS, struct.pack("16sH22x", b"lo", IFF_UP))
 
 
 def keep_streams(streams: dict[int, int], fds: list[int], failure: int) -> int:

@@ -15,9 +15,9 @@ from haloforge.languages.file import LanguageFile
 from haloforge.languages.language import Compiler, Language
 from haloforge.languages.python import STARTED
 from haloforge.schema import digest
+from haloforge.verify.box_files import TREE
 from haloforge.verify.places import Places, box_python, output_of
 from haloforge.verify.process import STDERR_CAP, RunResult
-from haloforge.verify.spawner import TREE
 
 AUTO = "auto"
 # The fast linker mold, if installed: linking takes a third of the time to compile a short program.

@@ -45,6 +45,9 @@ class Workplaces:
         elif snapshot := settings.environment_of(problem):
             environment = load_environment(snapshot, places)
             places = environment.places(places)
+        if problem and (problem.test_command or problem.permissions):
+            is_complete = bool(environment and environment.record.is_complete)
+            places = replace(places, hosts_tests=True, system_packages=not is_complete)
         if problem and problem.project and problem.language == "python":
             places = replace(places, hidden=installed_copies(problem.project, places))
         if places == sandbox.places:

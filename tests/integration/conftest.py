@@ -9,7 +9,6 @@ import pytest
 
 from haloforge.cli import main as command
 from tests.support import boxes
-from tests.support.forks import fork_server
 from tests.support.servers.local_cluster import local_cluster
 
 
@@ -26,30 +25,12 @@ def cluster():
         yield found
 
 
-@pytest.fixture(scope="session")
-def forks():
-    with fork_server() as variables:
-        yield variables
-
-
-@pytest.fixture(scope="module", autouse=True)
-def quick_workers(request):
-    """Ray's workers are forks, unless the file has the mark `fresh_workers`."""
-    marked = request.node.get_closest_marker
-    with pytest.MonkeyPatch.context() as patch:
-        # Ray Train would wait two seconds at each change of its state.
-        patch.setenv("RAY_TRAIN_HEALTH_CHECK_INTERVAL_S", "0.3")
-        if marked("ray") and not marked("fresh_workers"):
-            for name, value in request.getfixturevalue("forks").items():
-                patch.setenv(name, value)
-        yield
-
-
 @contextmanager
 def joined_ray():
     import ray  # which the tests of boxes do without, also as a user without a name
 
     context = ray.init("local", num_cpus=2, include_dashboard=False, log_to_driver=False)
+    ray._private.worker._global_node.kill_log_monitor()  # it would poll every log for nobody
     ray.data.DataContext.get_current().enable_progress_bars = False
     yield context.address_info["address"]
     ray.shutdown()

@@ -78,6 +78,25 @@ fn same() { assert_eq!(calc::add(2, 2), 4); }
 #[test]
 fn different() -> Result<(), ()> { assert!(calc::add(1, 2) == 3); Ok(()) }
 """
+VITEST_FILES = {
+    "vitest.config.mts": "export default { test: { globals: true } };",
+    "add.test.ts": """import { add } from "./add";
+it.each([[2, 2, 4]])("adds %i and %i", (a, b, sum) => { expect(add(a, b)).toBe(sum); });
+test("different", ({ expect }) => { expect(add(1, 2)).toBe(3); });
+""",
+}
+CTEST_FILES = {
+    "CMakeLists.txt": """cmake_minimum_required(VERSION 3.19)
+project(calc CXX)
+enable_testing()
+add_executable(check test.cpp)
+add_test(NAME same COMMAND check)
+add_test(NAME different COMMAND check 1)
+""",
+    "test.cpp": """#include "add.h"
+int main(int count, char **) { return count == 1 ? add(2, 2) != 4 : add(1, 2) != 3; }
+""",
+}
 JAVASCRIPT = "function add(a, b) { return a + b; }\nmodule.exports = { add };\n"
 EXAMPLES = {
     "pytest": Example(
@@ -110,6 +129,13 @@ EXAMPLES = {
             environment=NAME,
         ),
         JAVASCRIPT,
+    ),
+    "vitest": Example(
+        project("npx vitest run", "add.ts", VITEST_FILES, environment=NAME),
+        "export function add(a: number, b: number) { return a + b; }\n",
+    ),
+    "ctest": Example(
+        project("ctest", "add.h", CTEST_FILES), "inline int add(int a, int b) { return a + b; }\n"
     ),
 }
 

@@ -83,5 +83,8 @@ class CartTest(unittest.TestCase):
 def write_project(folder, files=FILES):
     for name, text in files.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        (folder / name).write_text(text)
+        if isinstance(text, str):
+            (folder / name).write_text(text)
+        else:
+            (folder / name).symlink_to(text)
     return folder

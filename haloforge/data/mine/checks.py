@@ -1,12 +1,15 @@
 """The steps of mining that run tests in the sandbox. Their results are plain JSON values."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from functools import partial
+from itertools import combinations
+from typing import Any
 
 from haloforge.data.mine import python
 from haloforge.data.mine.found import Reason, Trace
 from haloforge.schema import Limits, Outcome, Problem
-from haloforge.verify.project.judge import Run
+from haloforge.verify.project.judge import Project, Run
+from haloforge.verify.snapshots import project_tree
 from haloforge.verify.verifier import Verifier
 
 TEST_S = 10.0
@@ -18,13 +21,68 @@ _SLOWER = 3
 
 
 def collect(verifier: Verifier, base: Problem, paths: Sequence[str]) -> list[Trace]:
-    """The tests of the project of `base` that its `test_command` finds in `paths`."""
-    return python.collect(partial(_run, verifier, base), base.test_command, paths)
+    """The tests of the project of `base` that its `test_command` finds in `paths`, each with the
+    permissions that loading all of them needs."""
+
+    def found_with(permissions: Sequence[str]) -> list[Trace]:
+        found = python.collect(partial(_run, verifier, base, permissions), base.test_command, paths)
+        return [each._replace(permissions=permissions) for each in found]
+
+    def number(traces: Sequence[Trace]) -> int:
+        return sum(each.status == "found" for each in traces)
+
+    if number(plain := found_with(())) == len(plain):
+        return plain
+    best = found_with(granted := _project(verifier, base).grantable)
+    if number(best) <= number(plain):  # the failures with all permissions have the real causes
+        return [
+            *(t for t in plain if t.status == "found"),
+            *(t for t in best if t.status != "found"),
+        ]
+    for name in granted:
+        fewer = found_with([each for each in best[0].permissions if each != name])
+        best = fewer if number(fewer) >= number(best) else best
+    return best
 
 
 def trace(verifier: Verifier, base: Problem, tests: Sequence[str]) -> list[Trace]:
-    """What each of these tests reaches."""
-    return python.trace(partial(_run, verifier, base), base.test_command, tests, TEST_S)
+    """What each of these tests reaches, and the fewest permissions with which it passes."""
+
+    def results(
+        names: Iterable[str], added: Sequence[str], traced: bool = True
+    ) -> dict[str, Trace]:
+        permissions = [*base.permissions, *added]
+        run = partial(_run, verifier, base, permissions)
+        found = python.trace(run, base.test_command, [*names], TEST_S, traced)
+        return {each.test: each._replace(permissions=permissions) for each in found}
+
+    def having(status: str, traces: Mapping[str, Trace]) -> list[str]:
+        return [name for name, each in traces.items() if each.status == status]
+
+    more = [name for name in _project(verifier, base).grantable if name not in base.permissions]
+    first = results(tests, ())
+    again = results((name for name in tests if first[name].status != "passed"), more)
+    # Tracing itself fails some tests, such as those of deep recursion.
+    disturbed = having("passed", results(having("failed", again), more, traced=False))
+    again |= {name: again[name]._replace(status="passed", message="") for name in disturbed}
+    waiting = having("passed", again)
+    for added in (each for size in range(len(more)) for each in combinations(more, size)):
+        for name in having("passed", results(waiting, added, traced=False)):
+            waiting.remove(name)
+            again[name] = again[name]._replace(permissions=[*base.permissions, *added])
+            if not added and name not in disturbed:  # it depends on chance or on other tests
+                del again[name]
+    return [*(first | again).values()]
+
+
+def functions(verifier: Verifier, base: Problem, tests: Sequence[str]) -> list[Any]:
+    """The result of `candidate_rows`, from the project's own Python if that is newer."""
+    texts = {
+        path: content.decode("latin-1")
+        for path, content in project_tree(str(base.project)).items()
+        if path.endswith(python.SUFFIX) and isinstance(content, bytes)
+    }
+    return _project(verifier, base).parser(python.candidate_rows, texts, tests)
 
 
 def check(verifier: Verifier, problem: Problem, wrong: Sequence[str]) -> Reason | None:
@@ -32,7 +90,7 @@ def check(verifier: Verifier, problem: Problem, wrong: Sequence[str]) -> Reason 
     all `wrong` bodies fail."""
     project, settings = verifier.project(problem), verifier.settings
     [reference] = problem.reference.values()
-    allowed_s = (settings.run_wall_s + settings.compile_wall_s) / _SLOWER
+    allowed_s = (problem.limits.wall_s or settings.run_wall_s + settings.compile_wall_s) / _SLOWER
     first = project.judge(reference)
     if first.outcome is Outcome.TIMEOUT or first.run_ms > 1000 * allowed_s:
         return Reason.TOO_SLOW
@@ -40,15 +98,26 @@ def check(verifier: Verifier, problem: Problem, wrong: Sequence[str]) -> Reason 
         return Reason.FLAKY
     # A wrong body often makes a test wait forever.
     limits = Limits(wall_s=allowed_s + _SLOWER * first.run_ms / 1000)
-    hasty = verifier.project(problem.model_copy(update={"limits": limits}))
+    command = [*problem.test_command, python.STOP_AT_FAILURE]
+    hasty = verifier.project(problem.model_copy(update={"limits": limits, "test_command": command}))
     if any(hasty.judge(body).outcome is Outcome.PASSED for body in wrong):
         return Reason.WEAK_TESTS
     return None if project.judge(reference).outcome is Outcome.PASSED else Reason.FLAKY
 
 
+def _project(verifier: Verifier, base: Problem, **changed: Any) -> Project:
+    """The project as it is, with the limits of a whole suite."""
+    changed |= {"solution_files": [_NOTHING], "limits": _WHOLE_RUN}
+    return verifier.project(base.model_copy(update=changed))
+
+
 def _run(
-    verifier: Verifier, base: Problem, command: Sequence[str], files: Mapping[str, str], token: str
+    verifier: Verifier,
+    base: Problem,
+    permissions: Sequence[str],
+    command: Sequence[str],
+    files: Mapping[str, str],
+    token: str,
 ) -> Run:
-    changed = {"test_command": [*command], "files": files, "limits": _WHOLE_RUN}
-    problem = base.model_copy(update={**changed, "solution_files": [_NOTHING]})
-    return verifier.project(problem).run({}, token)
+    project = _project(verifier, base, test_command=command, files=files, permissions=permissions)
+    return project.run({}, token)

@@ -15,6 +15,14 @@ class Reason(StrEnum):
     TOO_LONG = "too long"
     WEAK_TESTS = "weak tests"
     COPIED = "body is elsewhere too"
+    UNSPECIFIED = "nothing describes it"
+
+
+REMEDIES: dict[str, str] = {
+    Reason.TOO_SLOW: "to allow more time, add `--set verify.run_wall_s=60`",
+    Reason.TOO_LONG: "raise --prompt-tokens or --answer-tokens",
+    Reason.UNSPECIFIED: "add docstrings",
+}
 
 
 class Piece(NamedTuple):
@@ -24,10 +32,18 @@ class Piece(NamedTuple):
     rank: float
 
 
+class Hint(NamedTuple):
+    """The source code of a literal, a message, an exception or an attribute."""
+
+    kind: str
+    text: str
+
+
 @dataclass(frozen=True)
 class Candidate:
     """A function that begins in `line` of the file `path`. `head` has its signature and docstring,
-    and `context` makes the pieces that may be shown with it, in the order in which they are."""
+    and `context` makes the pieces that may be shown with it, in the order in which they are.
+    `hints` are what its body has that nobody could guess."""
 
     path: str
     name: str
@@ -35,6 +51,9 @@ class Candidate:
     head: str
     body: str
     context: Callable[[], Sequence[Piece]]
+    last_line: int = 0
+    hints: Sequence[Hint] = ()
+    is_documented: bool = True
 
     @property
     def problem_id(self) -> str:
@@ -43,10 +62,17 @@ class Candidate:
 
 class Trace(NamedTuple):
     """A test's run. `reached` has path and line of each function that it called, and the source
-    code of a constant that the function returned, if any."""
+    code of a constant that the function returned, if any. In the same order, `branches` has the
+    jumps between lines of each, and `calls` some of its arguments and results. `steps` counts
+    calls and lines. `imported` has the functions that ran while the test's file was loaded."""
 
     test: str
     status: str
     message: str = ""
     seconds: float = 0.0
     reached: Sequence[tuple[str, int, str | None]] = ()
+    branches: Sequence[Sequence[int]] = ()
+    calls: Sequence[Sequence[str]] = ()
+    steps: int = 0
+    imported: Sequence[tuple[str, int]] = ()
+    permissions: Sequence[str] = ()

@@ -3,35 +3,69 @@
 import re
 import tarfile
 import zipfile
+from collections.abc import Sequence
 from pathlib import Path, PurePosixPath
 
 from haloforge.data.mine import python
 from haloforge.store.layout import IDENTITY, INFO_FILE
 from haloforge.store.outputs import sidecar_path
-from haloforge.verify.project.folders import project_files, project_folder
+from haloforge.verify.environment import GENERATED, PYTHON
+from haloforge.verify.project.folders import KEEP_FILE, OUTSIDE, UNWANTED, Listing, project_folder
+from haloforge.verify.snapshots import here
+from haloforge.verify.trees import Tree
 
 _ARCHIVE = re.compile(r".*\.(?:whl|egg|zip|pyz|tgz|tar(?:\.\w+)?)")
 
 
+class Frozen:
+    """The `files` of a project in a folder or archive, without those that could give a solution
+    away: what haloforge wrote there, packed copies of its code, and links out of it. `left_out` has
+    the reason for each other path. `environment` is the snapshot that the project is tested in."""
+
+    def __init__(
+        self, location: str, keep: Sequence[str] = (), environment: str | None = None
+    ) -> None:
+        with project_folder(location) as folder:
+            listing = Listing(folder, _is_ours, keep)
+            code = {PurePosixPath(n).name for n in listing.files if n.endswith(python.SUFFIX)}
+            packed = {name: UNWANTED for name in listing.files if _packs(folder / name, code)}
+            self.files = {n: (folder / n).read_bytes() for n in listing.files if n not in packed}
+        self._links, self.left_out = listing.links, listing.left_out | packed
+        installed, self.generated = set(), []
+        if environment:
+            installed = {
+                _name(path.name) for path in here(environment).glob(f"{PYTHON}/*.dist-info")
+            }
+            self.generated = [
+                p.read_bytes() for p in here(environment).glob(f"{GENERATED}/**/*.py")
+            ]
+        support = python.support_files(self.files)
+        self.files |= {path: text for path, text in support.items() if _name(path) not in installed}
+
+    @property
+    def tree(self) -> Tree:
+        """The copy to store. No later snapshot of it leaves anything out."""
+        return {**self.files, **self._links, KEEP_FILE: b"*\n"}
+
+    @property
+    def keepable(self) -> list[str]:
+        return [path for path, reason in self.left_out.items() if reason not in (UNWANTED, OUTSIDE)]
+
+
 def frozen_files(location: str) -> dict[str, bytes]:
-    """The files of the project in a folder or an archive, without those that could give a solution
-    away: what haloforge wrote there, packed copies of its code, and links out of it."""
-    with project_folder(location) as folder:
+    """The files of `Frozen`."""
+    return Frozen(location).files
 
-        def is_ours(path: Path) -> bool:
-            if path.is_dir():
-                return (path / INFO_FILE).exists() or (path / IDENTITY).exists()
-            is_sidecar = path.name.endswith((".jsonl.meta.json", ".tar.gz.meta.json"))
-            return is_sidecar or sidecar_path(path).exists()
 
-        names = project_files(folder, is_ours)
-        code = {PurePosixPath(name).name for name in names if name.endswith(python.SUFFIX)}
-        files = {
-            name: (folder / name).read_bytes()
-            for name in names
-            if (folder / name).resolve().is_relative_to(folder) and not _packs(folder / name, code)
-        }
-    return files | python.support_files(files)
+def _name(metadata: str) -> str:
+    return metadata.partition("-")[0].lower().replace(".", "_")
+
+
+def _is_ours(path: Path) -> bool:
+    if path.is_dir():
+        return (path / INFO_FILE).exists() or (path / IDENTITY).exists()
+    is_sidecar = path.name.endswith((".jsonl.meta.json", ".tar.gz.meta.json"))
+    return is_sidecar or sidecar_path(path).exists()
 
 
 def _packs(path: Path, names: set[str]) -> bool:

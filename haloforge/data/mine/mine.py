@@ -1,30 +1,31 @@
 """Mines a project: from its folder to problems that were checked."""
 
 import functools
-import re
 from collections import Counter
-from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass
+from collections.abc import Sequence
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
+from typing import Any
 
 from haloforge.config import Settings
 from haloforge.console.progress import Report
 from haloforge.data.mine import checks, python
-from haloforge.data.mine.found import Candidate, Reason
-from haloforge.data.mine.frozen import frozen_files
+from haloforge.data.mine.found import REMEDIES, Candidate, Reason
+from haloforge.data.mine.frozen import Frozen
 from haloforge.data.mine.output import Written, held_out_files
-from haloforge.data.mine.prompt import Count, prompt_for
-from haloforge.data.mine.survey import Survey, find_tests, survey
+from haloforge.data.mine.problems import Writer, searchable
+from haloforge.data.mine.prompt import Count
+from haloforge.data.mine.survey import find_tests, survey
 from haloforge.data.mine.workers import Workers
 from haloforge.errors import InputError
-from haloforge.schema import Problem, digest
+from haloforge.schema import Limits, Problem, digest
 from haloforge.store.cache import cache_folder
 from haloforge.verify.project.folders import snapshot_of
-from haloforge.verify.settings import FLEET
+from haloforge.verify.settings import FLEET, VerifySettings
 
 LARGE = 2000
 """From this many functions on, a local Ray is worth its start."""
-_LAYOUT = re.compile(rb"\s+|\\[nrt]|\\")  # also as JSON and notebooks write code
+_NO_PARSE = "does not parse"
 
 
 @dataclass(frozen=True)
@@ -35,6 +36,9 @@ class Choices:
     prompt_tokens: int = 768
     answer_tokens: int = 512
     test_fraction: float = 0.2
+    keep: Sequence[str] = ()
+    pytest_args: Sequence[str] = ()
+    variables: Sequence[str] = ()
 
 
 @dataclass(frozen=True)
@@ -50,6 +54,10 @@ class Mined:
     left_out: dict[str, int]
     tests_passed: int
     tests_failed: int
+    tests_left_out: dict[str, int] = field(default_factory=dict)
+    files_left_out: dict[str, list[str]] = field(default_factory=dict)
+    permissions: dict[str, int] = field(default_factory=dict)
+    """The number of problems that have each permission."""
 
 
 def mine(
@@ -66,37 +74,55 @@ def mine(
     written = Written(
         output, location if "://" in location else str(Path(location).resolve()), fresh
     )
-    files, verify = frozen_files(location), settings.verify
-    snapshot = snapshot_of(files)
+    verify = settings.verify
+    frozen = Frozen(location, choices.keep, verify.environment_of())
+    files, snapshot = frozen.files, snapshot_of(frozen.tree)
     base = Problem.model_construct(
         problem_id=location,
         language=python.LANGUAGE,
         judge="project",
         project=str(snapshot),
         environment=verify.environment,
+        test_command=[*choices.variables, "pytest", *choices.pytest_args],
+        limits=_limits(verify),
     )
     judged_by = verify.environment_of(), verify.model_dump(exclude=FLEET)
-    journal = cache_folder() / "mining" / digest(snapshot.name, choices.tests, *judged_by)
+    journal = (
+        cache_folder()
+        / "mining"
+        / digest(snapshot.name, choices.tests, base.test_command, *judged_by)
+    )
     if fresh:
         journal.unlink(missing_ok=True)
     with Workers(settings, Report(), journal) as workers:
         if with_ray:
             workers.use_ray()
         base, found = find_tests(workers, base, files, choices.tests)
-        functions = [*python.candidates(files, [each.test for each in found], workers.report.warn)]
+        functions, unparsed = _functions(workers, base, [each.test for each in found])
         if len(functions) >= LARGE:
             workers.use_ray()
-        tested = survey(workers, base, files, found)
-        if tested.warning:
-            workers.report.warn(f"warning: failing tests are not used: {tested.warning}")
-        problems, reasons = _problems(workers, base, functions, tested, files, choices, count)
+        diagnosis = python.Diagnosis(files, location, verify.environment, frozen.keepable)
+        tested = survey(workers, base, files, found, diagnosis)
+        problems, reasons = Writer(
+            base=base,
+            tested=tested,
+            files=files,
+            readable=searchable([*files.values(), *frozen.generated]),
+            count=functools.lru_cache(2**14)(count),
+            prompt_tokens=choices.prompt_tokens,
+            answer_tokens=choices.answer_tokens,
+        ).problems(workers, functions)
         left_out = {str(reason): reasons[reason] for reason in Reason if reasons[reason]}
         if not problems:
             workers.forget()
             why = ", ".join(f"{number} {reason}" for reason, number in left_out.items())
+            remedies = (
+                REMEDIES[reason] for reason, _ in reasons.most_common() if reason in REMEDIES
+            )
             raise InputError(
                 f"{location}: none of {len(functions)} functions gives a problem "
-                f"({why or 'it has no Python code'}); mining needs tests that check their results"
+                f"({why or 'it has no Python code that parses, outside of tests and examples'}); "
+                f"{next(remedies, 'mining needs tests that check their results')}"
             )
         held = held_out_files(problems, choices.test_fraction, settings.seed)
         train = [each for each in problems if each.solution_files[0] not in held]
@@ -105,56 +131,51 @@ def mine(
             p.model_copy(update={"group": None}) for p in problems if p.solution_files[0] in held
         ]
         about = {"revision": snapshot.name, "seed": settings.seed}
-        written.write((train, test), files, left_out, asdict(choices), **about)
+        written.write((train, test), frozen.tree, left_out, asdict(choices), **about)
         workers.forget()
-    paths = output, len(train), written.test_output, len(test), written.archive
-    return Mined(*paths, len(functions), left_out, tested.passed, tested.failed)
+    files_left_out: dict[str, list[str]] = {}
+    for path, why in (frozen.left_out | dict.fromkeys(unparsed, _NO_PARSE)).items():
+        files_left_out.setdefault(why, []).append(path)
+    return Mined(
+        output=output,
+        problems=len(train),
+        test_output=written.test_output,
+        test_problems=len(test),
+        project=written.archive,
+        functions=len(functions),
+        left_out=left_out,
+        tests_passed=tested.passed,
+        tests_failed=tested.failed,
+        tests_left_out={cause.kind: cause.tests for cause in tested.causes},
+        files_left_out=files_left_out,
+        permissions=dict(Counter[str](name for each in problems for name in each.permissions)),
+    )
 
 
-def _problems(
-    workers: Workers,
-    base: Problem,
-    functions: Sequence[Candidate],
-    tested: Survey,
-    files: Mapping[str, bytes],
-    choices: Choices,
-    count: Count,
-) -> tuple[list[Problem], Counter[Reason]]:
-    """The problems that pass all checks, and the reasons against the other functions."""
-    # Prompts are made of the project's text, so a body that occurs once is in no other file's.
-    text = b"\0".join(_LAYOUT.sub(b"", each) for each in files.values() if b"\0" not in each)
-    count, reasons, jobs = functools.lru_cache(2**14)(count), Counter[Reason](), {}
-    with workers.report.stage("writing prompts", len(functions), "functions") as stage:
-        for each in functions:
-            stage.advance()
-            if not (tests := tested.chosen(each)):
-                reasons[Reason.TOO_SLOW if tested.reaching(each) else Reason.NO_TEST] += 1
-            elif text.count(_LAYOUT.sub(b"", each.body.encode())) > 1:
-                reasons[Reason.COPIED] += 1
-            elif count(each.body) > choices.answer_tokens or not (
-                prompt := prompt_for(each, python.LANGUAGE, choices.prompt_tokens, count)
-            ):
-                reasons[Reason.TOO_LONG] += 1
-            else:
-                returned = next((test.returned for test in tests if test.returned), None)
-                problem = _problem(base, each, prompt, [test.test for test in tests])
-                jobs[f"check {each.problem_id}"] = problem, python.wrong_bodies(returned)
-    results = workers.results("checking problems", "functions", checks.check, jobs)
-    reasons.update(Reason(reason) for reason in results.values() if reason)
-    return [problem for key, (problem, _) in jobs.items() if not results[key]], reasons
+def _functions(
+    workers: Workers, base: Problem, tests: list[str]
+) -> tuple[list[Candidate], list[str]]:
+    """The project's functions, and the files that do not parse."""
+    jobs = {"functions": (base, tests)}
+    [(rows, warnings)] = workers.results("reading code", "runs", checks.functions, jobs).values()
+    for warning in warnings:
+        workers.report.warn(warning)
+    return [*map(python.candidate_of, rows)], [each.partition(": ")[0] for each in warnings]
 
 
-def _problem(base: Problem, function: Candidate, prompt: str, tests: Sequence[str]) -> Problem:
-    return Problem(
-        problem_id=function.problem_id,
-        prompt=prompt,
-        language=base.language,
-        judge=base.judge,
-        reference={python.LANGUAGE: function.body},
-        group=function.path,
-        environment=base.environment,
-        project=base.project,
-        solution_files=[function.path],
-        function=function.name,
-        test_command=[*base.test_command, *tests],
+def _limits(settings: VerifySettings) -> Limits:
+    """The limits that the user has raised, which the problems need in every run."""
+
+    def limits_of(given: VerifySettings) -> dict[str, Any]:
+        wall_s = given.run_wall_s + given.compile_wall_s
+        return {
+            "wall_s": wall_s,
+            "memory_mb": given.run_memory_mb,
+            "file_mb": given.file_mb,
+            "processes": given.processes,
+        }
+
+    usual = limits_of(VerifySettings())
+    return Limits(
+        **{name: value for name, value in limits_of(settings).items() if value > usual[name]}
     )

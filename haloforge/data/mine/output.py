@@ -30,7 +30,7 @@ class Written:
     def write(
         self,
         parts: tuple[Sequence[Problem], Sequence[Problem]],
-        files: Mapping[str, bytes],
+        files: Mapping[str, bytes | str],
         left_out: Mapping[str, int],
         choices: Mapping[str, Any],
         **about: Any,

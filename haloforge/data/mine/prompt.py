@@ -1,6 +1,6 @@
 """The prompt that asks for a function, with as much context as its budget of tokens allows."""
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 
 from haloforge.data.mine.found import Candidate, Piece
 from haloforge.verify.answer_files import fenced
@@ -8,14 +8,17 @@ from haloforge.verify.answer_files import fenced
 Count = Callable[[str], int]
 
 
-def prompt_for(candidate: Candidate, language: str, budget: int, count: Count) -> str | None:
-    """A prompt of at most `budget` tokens by `count`; None if the function's head is too long."""
+def prompt_for(
+    candidate: Candidate, language: str, budget: int, count: Count, notes: Sequence[str] = ()
+) -> str | None:
+    """A prompt of at most `budget` tokens by `count`; None if the function's head and the
+    `notes` about it are too long."""
     pieces = dict(enumerate(candidate.context()))
     chosen = [at for at in pieces if pieces[at].rank == 0]
     needed = len(chosen)
 
     def text() -> str:
-        return _text(candidate, language, (pieces[at] for at in sorted(chosen)))
+        return _text(candidate, language, (pieces[at] for at in sorted(chosen)), notes)
 
     left = budget - count(text())
     for at in sorted(pieces.keys() - {*chosen}, key=lambda at: (pieces[at].rank, at)):
@@ -29,10 +32,12 @@ def prompt_for(candidate: Candidate, language: str, budget: int, count: Count) -
     return prompt
 
 
-def _text(candidate: Candidate, language: str, pieces: Iterable[Piece]) -> str:
+def _text(
+    candidate: Candidate, language: str, pieces: Iterable[Piece], notes: Sequence[str]
+) -> str:
     parts = []
     if context := "\n".join(piece.text for piece in pieces):
         parts += [f"This is an outline of `{candidate.path}`:", fenced(context, language)]
     name = candidate.name.partition("#")[0]
     parts += [f"Implement `{name}` in `{candidate.path}`:", fenced(candidate.head, language)]
-    return "\n\n".join([*parts, "Answer with the function or its body, in one code block."])
+    return "\n\n".join([*parts, *notes, "Answer with the function or its body, in one code block."])

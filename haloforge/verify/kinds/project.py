@@ -3,11 +3,15 @@
 import json
 import re
 
+from haloforge.errors import InputError
+from haloforge.languages.file import LanguageFile
 from haloforge.schema import Outcome, Problem
 from haloforge.verify.extract import PROGRAM, Extracted, Wanted
 from haloforge.verify.judges import Judgement
 from haloforge.verify.kinds.base import JUDGED_BY, Judge, JudgeContext, Trial, with_prelude
 from haloforge.verify.kinds.programs import FunctionJudge
+from haloforge.verify.places import Places
+from haloforge.verify.project.commands import runner_of
 from haloforge.verify.project.judge import Expected, Project
 from haloforge.verify.statements import names_of
 from haloforge.verify.workplaces import Workplace
@@ -44,6 +48,16 @@ class ProjectJudge(Judge):
 
     def check(self, problem: Problem, place: Workplace) -> None:
         Project(problem, place)
+
+    def toolchain(
+        self, problem: Problem, verifier: str, places: Places, files: tuple[LanguageFile, ...]
+    ) -> None:
+        """Refuses an unknown test runner before Ray starts. npm's is known only from the files."""
+        if problem.test_command and "npm" not in problem.test_command:
+            try:
+                runner_of(problem.test_command, {})
+            except InputError as error:
+                raise InputError(f"problem {problem.problem_id}: {error}") from None
 
     def wanted(self, problem: Problem, language: str | None) -> Wanted:
         if problem.test_code:

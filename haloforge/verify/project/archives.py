@@ -2,6 +2,7 @@
 
 import gzip
 import io
+import os
 import shutil
 import tarfile
 import tempfile
@@ -20,7 +21,7 @@ def is_archive(location: str) -> bool:
     return apart(location)[0].endswith((".tar.gz", ".tgz"))
 
 
-def write_archive(path: Path, files: Mapping[str, bytes]) -> None:
+def write_archive(path: Path, files: Mapping[str, bytes | str]) -> None:
     """Writes `files` in one top folder, as source distributions have them. The same files always
     give the same bytes."""
     with (
@@ -30,17 +31,20 @@ def write_archive(path: Path, files: Mapping[str, bytes]) -> None:
     ):
         for name in sorted(files):
             member = tarfile.TarInfo(f"{_TOP}/{name}")
-            member.size = len(files[name])
-            archive.addfile(member, io.BytesIO(files[name]))
+            if isinstance(content := files[name], str):
+                member.type, member.linkname, content = tarfile.SYMTYPE, content, b""
+            member.size = len(content)
+            archive.addfile(member, io.BytesIO(content))
 
 
 @contextmanager
 def unpacked(location: str, max_files: int, max_mb: int) -> Iterator[Path]:
-    """A temporary folder with the regular files of the archive at a path or an address, without a
-    top folder that holds them all. Raises InputError, or InfraError if storage fails."""
+    """A temporary folder with the files and links of the archive at a path or an address, without
+    a top folder that holds them all. Raises InputError, or InfraError if storage fails."""
     system, path = filesystem(location)
     with tempfile.TemporaryDirectory(prefix="haloforge-project-") as temporary:
         folder, count, size = Path(temporary).resolve(), 0, 0
+        links = {}
         try:
             with (
                 reaching(location),
@@ -49,10 +53,12 @@ def unpacked(location: str, max_files: int, max_mb: int) -> Iterator[Path]:
             ):
                 for member in archive:
                     name = member.name.removeprefix("./")
-                    count, size = count + member.isreg(), size + member.size
+                    count, size = count + (not member.isdir()), size + member.size
                     if count > max_files or size > max_mb * 2**20:
                         limit = f"{max_files:,} files and {max_mb} MB"
                         raise InputError(f"{location}: a project may have {limit}")
+                    if member.issym() and is_inside(name):
+                        links[folder / name] = member.linkname
                     if member.isreg() and is_inside(name) and (data := archive.extractfile(member)):
                         (folder / name).parent.mkdir(parents=True, exist_ok=True)
                         with (folder / name).open("wb") as copy:
@@ -60,4 +66,15 @@ def unpacked(location: str, max_files: int, max_mb: int) -> Iterator[Path]:
         except tarfile.TarError as error:
             raise InputError(f"{location}: expected a .tar.gz archive ({error})") from None
         entries = [*folder.iterdir()]
-        yield entries[0] if len(entries) == 1 and entries[0].is_dir() else folder
+        top = entries[0] if len(entries) == 1 and entries[0].is_dir() else folder
+        _add_links(top, links)
+        yield top
+
+
+def _add_links(top: Path, links: Mapping[Path, str]) -> None:
+    """Links come after all files and never through each other, so nothing is written outside."""
+    for link, target in links.items():
+        stays_inside = Path(os.path.realpath(link.parent / target)).is_relative_to(top)
+        if stays_inside and links.keys().isdisjoint(link.parents) and not link.exists():
+            link.parent.mkdir(parents=True, exist_ok=True)
+            link.symlink_to(target)

@@ -107,6 +107,9 @@ class Cargo(Runner):
         ]
         return inserted(text, [(start, _END % token) for start in starts])
 
+    def unskipped(self, path: str, text: str) -> str:
+        return RUST.replaced(text, r"#\[ignore\b[^\]]*\]", "") if path.endswith(".rs") else text
+
     def without_tests(self, code: str) -> str:
         return RUST.without(code, OWN_TESTS)
 

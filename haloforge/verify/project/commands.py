@@ -4,24 +4,26 @@ import json
 import re
 import shlex
 from collections.abc import Sequence
+from itertools import takewhile
 
 from haloforge.errors import InputError
 from haloforge.verify.project.cargo import Cargo
+from haloforge.verify.project.ctest import CTest
 from haloforge.verify.project.go import GoTest
 from haloforge.verify.project.junit import JUnit
-from haloforge.verify.project.node import Jest, NodeTest
+from haloforge.verify.project.node import Jest, NodeTest, Vitest
 from haloforge.verify.project.python import Pytest
 from haloforge.verify.project.runner import Runner
 from haloforge.verify.trees import Tree
 
-RUNNERS = (Pytest(), Cargo(), GoTest(), JUnit(), NodeTest(), Jest())
+RUNNERS = (Pytest(), Cargo(), GoTest(), JUnit(), NodeTest(), Jest(), Vitest(), CTest())
 _LAUNCHERS = re.compile(r"(?:python[\d.]* -m|npx|uv run) ")
 
 
 def runner_of(command: Sequence[str], tree: Tree) -> tuple[Runner, list[str]]:
     """The runner and its arguments. `npm test` stands for its script in the tree's package.json.
     Raises InputError for any other command, since the verdict needs a report on each test."""
-    words = list(command)
+    _, words = split_variables(command)
     if words[:2] == ["npm", "test"]:
         words = [*_npm_script(tree), *(word for word in words[2:] if word != "--")]
     if launcher := _LAUNCHERS.match(" ".join(words)):
@@ -37,6 +39,12 @@ def runner_of(command: Sequence[str], tree: Tree) -> tuple[Runner, list[str]]:
         f"field 'test_command': expected one that begins with {known}, not '{shlex.join(words)}'; "
         "pytest also runs the tests of unittest, and junit those of Maven and Gradle projects"
     )
+
+
+def split_variables(command: Sequence[str]) -> tuple[dict[str, str], list[str]]:
+    """The environment variables that a command begins with, as `NAME=value`, and the rest."""
+    given = [*takewhile(re.compile(r"[A-Za-z_]\w*=").match, command)]
+    return dict(word.split("=", 1) for word in given), list(command[len(given) :])
 
 
 def _npm_script(tree: Tree) -> list[str]:

@@ -4,8 +4,9 @@ import os
 import re
 import subprocess
 import tempfile
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
+from fnmatch import fnmatchcase
 from hashlib import sha256
 from pathlib import Path
 
@@ -18,12 +19,18 @@ from haloforge.verify.snapshots import (
     is_snapshot,
     snapshot,
 )
+from haloforge.verify.trees import Tree
 
 MAX_FILES, MAX_MB = 10_000, 100
 """Every run of the tests gets its own copy of the project, in memory."""
-_LEFT_OUT = re.compile(
-    r"\.(?:git|hg|svn|tox|nox|venv|gradle|idea|ssh|aws|\w+_cache)|__pycache__|node_modules"
-    r"|.*\.py[co]|.*\.env|\.env(?:rc|[.-].*)|\.(?:netrc|npmrc|pypirc|git-credentials)"
+KEEP_FILE = ".haloforge-keep"
+"""A project's file with patterns of paths to keep in its snapshot, one in each line."""
+SECRET, IGNORED, BUILT = "may be secret", "ignored by Git", "built or installed"
+OUTSIDE, UNWANTED = "link out of the project", "may hold solutions"
+_NEVER = re.compile(r"\.(?:git|hg|svn|\w+_cache)|__pycache__|.*\.py[co]")
+_INSTALLED = re.compile(r"\.(?:tox|nox|venv|gradle|idea)|node_modules")
+_SECRET = re.compile(
+    r".*\.env|\.env(?:rc|[.-].*)|\.(?:ssh|aws|netrc|npmrc|pypirc|git-credentials)"
     r"|id_(?:rsa|dsa|ecdsa|ed25519)|.*\.(?:pem|key|p12|pfx|jks|keystore)"
     r"|\.?(?:secrets?|credentials)\.(?:json|ya?ml|toml|ini|txt)"
 )
@@ -35,7 +42,7 @@ _BUILT: dict[str, tuple[str, ...]] = {
     "build.gradle": ("build",),
 }
 """The folders that a build leaves beside each of these files. They may hold the solution."""
-_VERSION_FILE = re.compile(r"_*version_*\.py")
+VERSION_FILE = re.compile(r"_*version_*\.py")
 """Build tools write it, so Git ignores it, but the package does not import without it."""
 
 
@@ -45,13 +52,13 @@ def project_snapshot(location: str) -> Path:
     if is_snapshot(location):
         return Path(location)
     with project_folder(location) as folder:
-        names = project_files(folder)
-        for path in (folder / name for name in names):
-            if not path.resolve().is_relative_to(folder):
+        listing = Listing(folder)
+        for name, reason in listing.left_out.items():
+            if reason == OUTSIDE and (folder / name).is_file():
                 raise InputError(
-                    f"{path}: a link to a file outside of the project; copy that instead"
+                    f"{folder / name}: a link to a file outside of the project; copy that instead"
                 )
-        return snapshot_of({name: (folder / name).read_bytes() for name in names})
+        return snapshot_of(listing.tree())
 
 
 @contextmanager
@@ -68,47 +75,93 @@ def project_folder(location: str) -> Iterator[Path]:
     yield folder
 
 
-def snapshot_of(files: Mapping[str, bytes]) -> Path:
-    """The snapshot of a project with these files."""
+def snapshot_of(files: Mapping[str, bytes | str]) -> Path:
+    """The snapshot of a project with these files and links."""
 
     def write(folder: Path) -> None:
         for name, content in files.items():
             (folder / name).parent.mkdir(parents=True, exist_ok=True)
-            (folder / name).write_bytes(content)
+            if isinstance(content, str):
+                (folder / name).symlink_to(content)
+            else:
+                (folder / name).write_bytes(content)
 
-    parts = (part for name in sorted(files) for part in (name, sha256(files[name]).hexdigest()))
+    def summary(content: bytes | str) -> str:
+        return f"-> {content}" if isinstance(content, str) else sha256(content).hexdigest()
+
+    parts = (part for name in sorted(files) for part in (name, summary(files[name])))
     return snapshot(PROJECTS, digest_of(parts), write)
 
 
 def project_files(folder: Path, unwanted: Callable[[Path], bool] = lambda _: False) -> list[str]:
     """The files that belong into a snapshot of `folder`, without `unwanted` files and folders.
     Raises InputError if they are too many or too large."""
-    names, size = [], 0
-    for name in _listed(folder, unwanted):
-        if (path := folder / name).is_file() and not (unwanted(path) or _is_private_key(path)):
-            names.append(name)
-            size += path.stat().st_size
-        if len(names) > MAX_FILES or size > MAX_MB * 2**20:
-            raise InputError(
-                f"{folder}: a project may have {MAX_FILES:,} files and {MAX_MB} MB; add what its "
-                "tests do not need to .gitignore"
-            )
-    return names
+    return Listing(folder, unwanted).files
 
 
-def _listed(folder: Path, unwanted: Callable[[Path], bool]) -> Iterator[str]:
-    ignored = _ignored_by_git(folder)
-    for inner, folders, files in os.walk(folder):
-        built = {each for name in files for each in _BUILT.get(name, ())}
-        above = Path(inner).relative_to(folder)
-        folders[:] = [
-            name
-            for name in folders
-            if not (_LEFT_OUT.fullmatch(name) or name in built or f"{above / name}/" in ignored)
-            and not (Path(inner, name, "pyvenv.cfg").exists() or unwanted(Path(inner, name)))
-        ]
-        names = (str(above / name) for name in files if not _LEFT_OUT.fullmatch(name))
-        yield from (n for n in names if n not in ignored or _VERSION_FILE.fullmatch(Path(n).name))
+class Listing:
+    """The `files` and `links` of a project's snapshot, and the reason for each file or folder that
+    is `left_out`. Paths that match a pattern in `keep` stay, unless they are `unwanted`. Raises
+    InputError if the files are too many or too large."""
+
+    def __init__(
+        self,
+        folder: Path,
+        unwanted: Callable[[Path], bool] = lambda _: False,
+        keep: Sequence[str] = (),
+    ) -> None:
+        self._folder, self._unwanted = folder.resolve(), unwanted
+        self._ignored, self._size = ignored_by_git(folder), 0
+        if (folder / KEEP_FILE).is_file():
+            keep = [*keep, *(folder / KEEP_FILE).read_text("utf-8-sig", "replace").splitlines()]
+        self._keep = [pattern.strip().removeprefix("./").rstrip("/") for pattern in keep]
+        self.files: list[str] = []
+        self.links: dict[str, str] = {}
+        self.left_out: dict[str, str] = {}
+        self._add(self._folder)
+
+    def tree(self) -> Tree:
+        return {**{name: (self._folder / name).read_bytes() for name in self.files}, **self.links}
+
+    def _add(self, folder: Path, inherited: str = "") -> None:
+        entries = sorted(path for path in folder.iterdir() if not _NEVER.fullmatch(path.name))
+        built = {each for path in entries for each in _BUILT.get(path.name, ())}
+        for path in entries:
+            name, real = str(path.relative_to(self._folder)), Path(os.path.realpath(path))
+            is_kept = any(fnmatchcase(name, k) or fnmatchcase(name, f"{k}/*") for k in self._keep)
+            reason = "" if is_kept else inherited or self._reason(path, name, built)
+            is_folder = path.is_dir() and not path.is_symlink()
+            if reason and not (is_folder and any(k.startswith(f"{name}/") for k in self._keep)):
+                self.left_out[name] = reason
+            elif not real.is_relative_to(self._folder):
+                self.left_out[name] = OUTSIDE
+            elif self._unwanted(path):
+                self.left_out[name] = UNWANTED
+            elif is_folder:
+                self._add(path, reason)
+            elif path.is_file():
+                self.files.append(name)
+                self._size += path.stat().st_size
+            elif path.is_symlink():
+                self.links[name] = os.path.relpath(real, folder)
+            if len(self.files) + len(self.links) > MAX_FILES or self._size > MAX_MB * 2**20:
+                raise InputError(
+                    f"{self._folder}: a project may have {MAX_FILES:,} files and {MAX_MB} MB; add "
+                    "what its tests do not need to .gitignore"
+                )
+
+    def _reason(self, path: Path, name: str, built: set[str]) -> str:
+        if {name, f"{name}/"} & self._ignored and not VERSION_FILE.fullmatch(path.name):
+            return IGNORED
+        if is_installed(path) or (path.name in built and path.is_dir()):
+            return BUILT
+        is_secret = _SECRET.fullmatch(path.name) or (path.is_file() and _is_private_key(path))
+        return SECRET if is_secret else ""
+
+
+def is_installed(path: Path) -> bool:
+    """Whether a folder holds a tool's installations, such as a virtual environment."""
+    return bool(_INSTALLED.fullmatch(path.name)) or os.access(path / "pyvenv.cfg", os.F_OK)
 
 
 def _is_private_key(path: Path) -> bool:
@@ -117,7 +170,7 @@ def _is_private_key(path: Path) -> bool:
     return _PRIVATE_KEY.search(path.read_bytes()) is not None
 
 
-def _ignored_by_git(folder: Path) -> set[str]:
+def ignored_by_git(folder: Path) -> set[str]:
     """Files, and folders with a slash at their end, that the project's repository ignores. Without
     a repository its .gitignore files decide."""
     if (folder / ".git").exists():

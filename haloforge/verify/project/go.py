@@ -19,6 +19,7 @@ from haloforge.verify.trees import Tree
 from haloforge.verify.workplaces import Workplace
 
 _TEST = re.compile(r"^func Test\w*\(\s*([A-Za-z]\w*) \*testing\.T\s*\)\s*\{", re.M)
+_SKIP = r"(?m)^\t\w+\.Skip(?:Now)?\([^()]*\)$"  # gofmt indents a conditional one further
 _END = """
 defer func() {
     if reason := recover(); reason != nil {
@@ -69,6 +70,9 @@ class GoTest(Runner):
         for name, status in statuses.items():
             message = "".join(output[name]) if status else f"panic: {UNFINISHED}"
             yield TestResult.of(name, status, message)
+
+    def unskipped(self, path: str, text: str) -> str:
+        return GO.replaced(text, _SKIP, "") if path.endswith("_test.go") else text
 
     def marked(self, path: str, text: str, token: str) -> str:
         tests = _TEST.finditer(GO.masked(text)) if path.endswith("_test.go") else ()

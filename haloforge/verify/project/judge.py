@@ -9,28 +9,34 @@ says which forgeries remain possible.
 import re
 import secrets
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 
-from haloforge.errors import AT_FAULT, ProblemFaultError, unrunnable
+from haloforge.errors import AT_FAULT, ProblemFaultError, ResourceError, unrunnable
 from haloforge.schema import Outcome, Problem
 from haloforge.verify.answer_files import files_of
+from haloforge.verify.box_files import FIXED_TREE
 from haloforge.verify.formats import format_of
 from haloforge.verify.judges.judgement import Judgement, failure, is_lasting
 from haloforge.verify.judges.needs import missing_library
 from haloforge.verify.limits import MIB, BoxLimits, run_limits
 from haloforge.verify.process import RunResult
-from haloforge.verify.project.commands import runner_of
+from haloforge.verify.project.commands import runner_of, split_variables
+from haloforge.verify.project.folders import VERSION_FILE
+from haloforge.verify.project.parser import Parser
 from haloforge.verify.project.python import as_project
 from haloforge.verify.project.runner import TestResult
+from haloforge.verify.sandbox import INSTALL
 from haloforge.verify.snapshots import project_tree
-from haloforge.verify.spawner import FIXED_TREE
 from haloforge.verify.splicing.splice import NoFunctionError
 from haloforge.verify.trees import Tree, file_text, packed
 from haloforge.verify.workplaces import Workplace
 
 OPEN_FILES = 256
 FORGED = "the tests were reported as passed, but they did not reach their end"
+SKIPS = "the project turns off some of its tests"
+"""The start of the diagnostics of a pass that left tests out."""
+_TEST_SOURCE = re.compile(r"(?i)(?:test|spec).*\.(?:py|[cm]?[jt]sx?|rs|go|java|c|cc|cpp)$")
 _PAGE = 4096  # the least that a file takes in a sandbox
 Expected = dict[str, bool]
 """The tests that must pass, and whether each must also report the token in the second run."""
@@ -54,7 +60,8 @@ class Run:
 
 class Project:
     """A problem of judge `project`, whose `project` is a snapshot. Raises InputError if its fields
-    do not fit together, and ResourceError if its test runner is not installed."""
+    do not fit together, and ResourceError if its test runner is not installed or the sandbox cannot
+    give its permissions."""
 
     def __init__(self, problem: Problem, place: Workplace) -> None:
         self._problem, self._place = as_project(problem), place
@@ -63,8 +70,20 @@ class Project:
         self._tree: Tree = {**(project_tree(problem.project) if problem.project else {}), **given}
         self._runner, self._arguments = runner_of(problem.test_command, self._tree)
         self.version = self._runner.require(place)
+        self.grantable, self.parser = place.sandbox.permissions, Parser(place)
+        if refused := [name for name in problem.permissions if name not in self.grantable]:
+            raise ResourceError(
+                f"the sandbox tier {place.sandbox.tier} cannot safely give the permission "
+                f"{' or '.join(refused)}: {INSTALL}, and allow user namespaces"
+            )
+        for name, content in place.environment.generated.items() if place.environment else ():
+            is_version = VERSION_FILE.fullmatch(name.rpartition("/")[2])
+            if name not in self._tree or (is_version and name not in problem.solution_files):
+                self._tree[name] = content
         self._format = format_of(problem)
-        self._format.prepare(self._tree)
+        self._format.prepare(self._tree, self.parser)
+        if problem.run_skipped:
+            self._tree = self._edited(self._runner.unskipped)
 
     def judge(self, code: str, expected: Expected | None = None) -> Judgement:
         """The judgement of `code`. `expected` is the reference's `baseline`; without one all tests
@@ -110,6 +129,11 @@ class Project:
             else:
                 over = second.result.killed and failure(second.result)
                 (outcome, reason), passed = over or (Outcome.WRONG_ANSWER, FORGED), {}
+        if outcome is Outcome.PASSED:
+            if skipped := run.named("skipped"):
+                reason = f"{SKIPS} ({len(skipped)} of {len(run.tests)}, such as {skipped[0]})"
+            elif self._runner.hides_tests(self._arguments, self._tree):
+                reason = SKIPS
         judgement = Judgement(
             outcome,
             compiled=outcome not in (Outcome.COMPILE_ERROR, Outcome.PROBLEM_ERROR),
@@ -168,43 +192,58 @@ class Project:
 
     def run(self, solution: Mapping[str, str], token: str = "") -> Run:
         """One run of the tests with this code for each solution file."""
-        tree = self._marked(token) if token and not self._runner.runs_once else dict(self._tree)
+        tree = dict(self._tree)
+        if token and not self._runner.runs_once:
+            tree = self._edited(lambda name, text: self._runner.marked(name, text, token))
         for name, code in solution.items():
-            text = self._format.changed_file(tree, name, self._runner.without_tests(code))
+            text = self._format.changed_file(
+                tree, name, self._runner.without_tests(code), self.parser
+            )
             tree[name] = text.encode(errors="replace")
         launch = self._runner.launch(self._arguments, tree, [*solution], self._place, token)
         files = {**launch.files, FIXED_TREE: packed(launch.tree)}
         size = sum(map(len, files.values())) + _PAGE * len(launch.tree)
-        limits = self._limits(size, len(launch.tree))
-        result = self._place.sandbox.run(launch.argv, files, b"", limits, launch.executable)
+        limits = self._limits(size, launch.tree)
+        variables, _ = split_variables(self._problem.test_command)
+        result = self._place.sandbox.run(
+            launch.argv, files, b"", limits, launch.executable, variables=variables
+        )
         tests, seen = {}, Counter[str]()
         for test in self._runner.read(result):
             seen[test.name] += 1
             tests[test.name if seen[test.name] == 1 else f"{test.name} ({seen[test.name]})"] = test
         return Run(result, tests, is_lasting(result, limits.wall_s))
 
-    def _marked(self, token: str) -> Tree:
+    def _edited(self, edit: Callable[[str, str], str]) -> Tree:
         tree = dict(self._tree)
         for name in tree:
             text = file_text(tree, name)
-            if (marked := self._runner.marked(name, text, token)) != text:
-                tree[name] = marked.encode(errors="surrogateescape")
+            if (edited := edit(name, text)) != text:
+                tree[name] = edited.encode(errors="surrogateescape")
         return tree
 
-    def _limits(self, size: int, num_files: int) -> BoxLimits:
+    def _limits(self, size: int, tree: Tree) -> BoxLimits:
         """The limits of a compilation and a run together, unless the problem has its own. The
         project's own `size` in bytes does not count against them."""
         settings, own = self._place.settings, self._problem.limits
-        limits, starts = run_limits(settings, own), self._runner.starts_processes
+        limits, granted = run_limits(settings, own), self._problem.permissions
+        starts = self._runner.starts_processes or "processes" in granted
+        build_s = settings.compile_wall_s * self._runner.compilations
+        tests = (n for n in tree if _TEST_SOURCE.search(n) and isinstance(tree[n], bytes))
         memory_mb = max(limits.memory_mb, settings.compile_memory_mb if starts else 0)
         return replace(
             limits,
-            wall_s=own.wall_s or limits.wall_s + settings.compile_wall_s,
-            cpu_s=own.cpu_s or limits.cpu_s + settings.compile_wall_s,
+            wall_s=own.wall_s or limits.wall_s + build_s,
+            cpu_s=own.cpu_s or limits.cpu_s + build_s,
             memory_mb=own.memory_mb or memory_mb,
             file_mb=limits.file_mb + size // MIB + 1,
-            files=limits.files + 2 * num_files,
+            files=limits.files + 2 * len(tree),
             single_process=not (starts or own.processes),
             open_files=OPEN_FILES,
             writes=True,
+            spare_addresses_mb=self._runner.spare_addresses_mb,
+            processes=own.processes or max(limits.processes, self._runner.least_threads),
+            loopback="loopback" in granted,
+            shared_memory="shared_memory" in granted,
+            only_fixed=tuple(tests) if "writable_tree" in granted else None,
         )

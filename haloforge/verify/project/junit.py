@@ -23,6 +23,7 @@ from haloforge.verify.workplaces import Workplace
 _TEST = re.compile(
     r"@(?:[\w.]+\.)?(?:Parameterized|Repeated)?Test\b[^;]{0,4000}?\bvoid\s+\w+\s*\([^{;]{0,600}\{"
 )
+_DISABLED = r"@(?:[\w.]+\.)?(?:Disabled|Ignore)\b(?:\([^)]*\))?"
 _SELECTS = re.compile(r"--select-|--scan-|-[cmp]$")
 _SCRIPT = f"""
 javac {" ".join(f"-J{option}" for option in JVM)} -encoding UTF-8 -d .classes @{OWN}/sources >&2 \\
@@ -62,19 +63,17 @@ class JUnit(Runner):
         return Launch(in_shell("/bin/sh", "-c", _SCRIPT, "junit", *scan, *arguments), tree, "java")
 
     def read(self, result: RunResult) -> Iterator[TestResult]:
-        for document in result.stdout.split(b"<?xml")[1:]:
-            try:  # without a DOCTYPE there are no entities that could fill the memory
-                suite = ElementTree.fromstring(b"<?xml" + document.replace(b"<!DOCTYPE", b""))
-            except (ElementTree.ParseError, ValueError, LookupError):
-                continue
-            for case in suite.iter("testcase"):
-                name = f"{case.get('classname')}.{case.get('name')}"
-                failure = next((each for each in case if each.tag in ("failure", "error")), None)
-                if failure is not None:
-                    message = f"{failure.get('type')}: {failure.get('message', '')}"
-                    yield TestResult.of(name, "failed", message)
-                else:
-                    yield TestResult(name, "passed" if case.find("skipped") is None else "skipped")
+        for case in cases_in(result.stdout):
+            name = f"{case.get('classname')}.{case.get('name')}"
+            failure = next((each for each in case if each.tag in ("failure", "error")), None)
+            if failure is not None:
+                message = f"{failure.get('type')}: {failure.get('message', '')}"
+                yield TestResult.of(name, "failed", message)
+            else:
+                yield TestResult(name, "passed" if case.find("skipped") is None else "skipped")
+
+    def unskipped(self, path: str, text: str) -> str:
+        return JAVA.replaced(text, _DISABLED, "") if path.endswith(".java") else text
 
     def marked(self, path: str, text: str, token: str) -> str:
         additions = []
@@ -83,3 +82,13 @@ class JUnit(Runner):
             failure = f' }} throw new java.lang.AssertionError("{token}"); '
             additions += [(head.end(), " if (true) { "), (end - 1, failure)]
         return inserted(text, additions)
+
+
+def cases_in(output: bytes) -> Iterator[ElementTree.Element]:
+    """The test cases of all valid reports in JUnit's XML format."""
+    for document in output.split(b"<?xml")[1:]:
+        try:  # without a DOCTYPE there are no entities that could fill the memory
+            suite = ElementTree.fromstring(b"<?xml" + document.replace(b"<!DOCTYPE", b""))
+        except (ElementTree.ParseError, ValueError, LookupError):
+            continue
+        yield from suite.iter("testcase")

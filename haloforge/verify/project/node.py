@@ -24,7 +24,10 @@ _SOURCE = re.compile(r"\.[cm]?[jt]sx?$")
 _TEST_FILE = re.compile(r"test|spec", re.I)
 _TEST = re.compile(r"(?<![\w.$])(?<!function )(?:test|it)(?=\s*\(\s*['\"`]|\.each\b)")
 _IS_MODULE = re.compile(r"^\s*import\b[^(]", re.M)
-_JEST = f"{NODE}/jest/bin/jest.js"
+_SKIP = (
+    r"(?<![\w.$])x(?=(?:test|it|describe)(?:\s*\(|\.each\b))"
+    r"|(?:(?<=\btest)|(?<=\bit)|(?<=\bdescribe))\.skip\b"
+)
 _MARK = """
 function haloforgeMark(define) {
   const rejects = (check) => { try { check(); } catch { return true; } };
@@ -37,9 +40,9 @@ function haloforgeMark(define) {
       checks.push(...["toBe", "toEqual", "toStrictEqual"].map((name) => () => expect(1)[name](2)));
     if (checks.every(rejects)) throw new Error("%(token)s");
   };
-  const wrap = (test) => Object.defineProperty(function (...given) {
+  const wrap = (test) => Object.defineProperties(function (...given) {
     const done = given[test.length - 1];
-    if (typeof done === "function") {
+    if (typeof done === "function" && !done.task) { // Vitest's context is a function too
       given[test.length - 1] = (error) => {
         try { if (!error) end(); } catch (mark) { error = mark; }
         done(error);
@@ -48,7 +51,7 @@ function haloforgeMark(define) {
     }
     const result = test.apply(this, given);
     return result && result.then ? result.then(end) : end();
-  }, "length", { value: test.length });
+  }, { length: { value: test.length }, toString: { value: () => String(test) } });
   const marked = (...given) => define(...given.map((x) => typeof x === "function" ? wrap(x) : x));
   marked.each = (...table) => haloforgeMark(define.each(...table));
   return marked;
@@ -69,6 +72,24 @@ export default async function* report(events) {
   }
 }
 """
+# Vite writes into node_modules, so that is a folder of links.
+_VITEST = """
+mkdir node_modules && ln -s "$0"/* node_modules || exit
+"$@" --outputFile=.report.json >&2
+status=$?
+cat .report.json && exit $status
+"""
+# Vitest hangs or stops if these functions throw, as they do without /proc and /etc/hosts.
+_WITHOUT_HOST = b"""
+const dns = require("node:dns").promises, lookup = dns.lookup;
+dns.lookup = (name, ...more) => lookup(name === "localhost" ? "127.0.0.1" : name, ...more);
+process.memoryUsage = () => {
+  const heap = require("node:v8").getHeapStatistics(), size = heap.total_heap_size;
+  return { rss: size, heapTotal: size, heapUsed: heap.used_heap_size, external: 0 };
+};
+"""
+_VITEST_OPTIONS = ("--reporter=json", "--no-file-parallelism", "--coverage.enabled=false")
+_NOT_FOR_VITEST = re.compile(r"run|watch|dev|--(?:run|watch|coverage.*|reporter=.*)")
 
 
 class NodeTest(Runner):
@@ -93,6 +114,10 @@ class NodeTest(Runner):
     def read(self, result: RunResult) -> Iterator[TestResult]:
         return announced_results(result.stdout)
 
+    def unskipped(self, path: str, text: str) -> str:
+        is_test = _SOURCE.search(path) and _TEST_FILE.search(path)
+        return JAVASCRIPT.replaced(text, _SKIP, "") if is_test else text
+
     def marked(self, path: str, text: str, token: str) -> str:
         if not (_SOURCE.search(path) and _TEST_FILE.search(path)):
             return text
@@ -110,13 +135,13 @@ class NodeTest(Runner):
 
 
 class Jest(NodeTest):
-    name = "jest"
+    name, script = "jest", f"{NODE}/jest/bin/jest.js"
 
     def require(self, place: Workplace) -> str:
-        if not (place.environment and place.environment.has(_JEST)):
+        if not (place.environment and place.environment.has(self.script)):
             raise ResourceError(
-                "Jest needs an environment that has it: run `halo-forge env prepare NAME "
-                "package.json` and set verify.environment=NAME"
+                f"{self.name.title()} needs an environment that has it: run `halo-forge env "
+                "prepare NAME package.json` and set verify.environment=NAME"
             )
         return super().require(place)
 
@@ -130,7 +155,7 @@ class Jest(NodeTest):
     ) -> Launch:
         assert place.environment
         options = ("--ci", "--json", "--runInBand", "--no-watchman", "--coverage=false")
-        command = ("node", str(place.environment.folder / _JEST), *arguments, *options)
+        command = ("node", str(place.environment.folder / self.script), *arguments, *options)
         return Launch(
             in_shell(*command), _with_modules({"package.json": b"{}", **tree}, place), "node"
         )
@@ -148,6 +173,33 @@ class Jest(NodeTest):
                         yield TestResult.of(test["fullName"], status, message)
             except (LookupError, TypeError, AttributeError):  # a test has printed this line
                 continue
+
+
+class Vitest(Jest):
+    """Its report has the format of Jest's."""
+
+    name, script = "vitest", f"{NODE}/vitest/vitest.mjs"
+    least_threads = 64
+    spare_addresses_mb = 2**17  # each WebAssembly module reserves 10 GB
+    build_failure = re.compile(r"Transform failed|Failed to parse source|Parse failure")
+
+    def launch(
+        self,
+        arguments: Sequence[str],
+        tree: Tree,
+        solution_files: Sequence[str],
+        place: Workplace,
+        token: str,
+    ) -> Launch:
+        assert place.environment
+        folder = place.environment.folder
+        given = [word for word in arguments if not _NOT_FOR_VITEST.fullmatch(word)]
+        command = ("node", str(folder / self.script), "run", *given, *_VITEST_OPTIONS)
+        script = ("/bin/sh", "-c", _VITEST, str(folder / NODE))
+        tree = {name: text for name, text in tree.items() if not name.startswith("node_modules/")}
+        tree[f"{OWN}/start.cjs"] = _WITHOUT_HOST
+        variables = ("GOMAXPROCS=2", "NO_COLOR=1", f"NODE_OPTIONS=--require=./{OWN}/start.cjs")
+        return Launch(in_shell(*variables, *script, *command), tree, "node")
 
 
 def _with_modules(tree: Tree, place: Workplace) -> Tree:

@@ -18,7 +18,7 @@ from haloforge.verify.environment import PYTHON as PACKAGES
 from haloforge.verify.judges.tests import PACKAGES as BUNDLED
 from haloforge.verify.judges.tests import pytest_bundle
 from haloforge.verify.process import RunResult
-from haloforge.verify.project import pytest_main
+from haloforge.verify.project import pytest_main, pytest_setup
 from haloforge.verify.project.runner import (
     Launch,
     Runner,
@@ -29,7 +29,8 @@ from haloforge.verify.trees import Tree
 from haloforge.verify.workplaces import Workplace
 
 SOLUTION, TESTS = "solution.py", "test_solution.py"
-_MAIN = inspect.getsource(pytest_main)
+_MAIN, _SETUP = inspect.getsource(pytest_main), inspect.getsource(pytest_setup)
+_SKIP = r"(?m)^[ \t]*@(?:pytest\.mark\.|unittest\.)?skip\b(?:\([^()]*\))?[ \t\r]*$"
 # The solution must replace neither a test nor a built-in function that the tests rely on.
 _NAMES = """\
 import solution as _solution
@@ -47,7 +48,11 @@ class Pytest(Runner):
     assertion = re.compile(r"\A(?:assert |AssertionError|Failed: )|\nExpected\b")
 
     def require(self, place: Workplace) -> str:
-        return f"{place.version(LANGUAGES['python'])} pytest {metadata.version('pytest')}"
+        version = metadata.version("pytest")
+        if place.environment:
+            for about in place.environment.folder.glob(f"{PACKAGES}/pytest-[0-9]*.dist-info"):
+                version = about.stem.partition("-")[2]
+        return f"{place.version(LANGUAGES['python'])} pytest {version}"
 
     def launch(
         self,
@@ -57,7 +62,17 @@ class Pytest(Runner):
         place: Workplace,
         token: str,
     ) -> Launch:
-        request = {"arguments": arguments, "solution_files": solution_files, "token": token}
+        environment, places = place.environment, place.sandbox.places
+        roots = environment.record.roots if environment else ()
+        request = {
+            "arguments": arguments,
+            "solution_files": solution_files,
+            "token": token,
+            "setup": _SETUP,
+            "roots": [*roots, *([] if roots and "src/__init__.py" in tree else ["src"])],
+            "libraries": dict(places.variables).get("PYTHONPATH", ""),
+            "variables": dict(word.split("=", 1) for word in places.interpreter().command[1:-1]),
+        }
         own = tuple(
             name
             for name in BUNDLED
@@ -70,6 +85,9 @@ class Pytest(Runner):
 
     def read(self, result: RunResult) -> Iterator[TestResult]:
         return announced_results(result.stdout)
+
+    def unskipped(self, path: str, text: str) -> str:
+        return LANGUAGES["python"].replaced(text, _SKIP, "") if path.endswith(".py") else text
 
 
 @functools.lru_cache(maxsize=4)

@@ -9,6 +9,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, Literal, NamedTuple
 
+from haloforge.verify.limits import SPARE_ADDRESSES_MIB
 from haloforge.verify.process import RunResult
 from haloforge.verify.trees import Tree
 from haloforge.verify.workplaces import Workplace
@@ -50,6 +51,11 @@ class Runner(ABC):
     name: str
     language: str
     starts_processes = True
+    compilations = 1
+    """A build may take the time limit of this many compilations."""
+    least_threads = 0
+    """The processes and threads that the runner needs, whatever `verify.processes` is."""
+    spare_addresses_mb = SPARE_ADDRESSES_MIB
     runs_once = False
     """Every test that passes reports the token, so no second run is needed."""
     build_failure: re.Pattern[str]
@@ -80,6 +86,14 @@ class Runner(ABC):
         """A file in which each test fails with `token` as its message once it has run to its end,
         unless an assertion function no longer works."""
         return text
+
+    def unskipped(self, path: str, text: str) -> str:
+        """A file without the marks that turn tests off unconditionally."""
+        return text
+
+    def hides_tests(self, arguments: Sequence[str], tree: Tree) -> bool:
+        """Whether the project turns off tests that the report does not mention."""
+        return False
 
     def without_tests(self, code: str) -> str:
         """A solution without the tests that it brings, which prove nothing."""

@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from haloforge.schema import UNPARSED
+from haloforge.errors import UNPARSED
 
 Definition = ast.FunctionDef | ast.AsyncFunctionDef
 
@@ -75,6 +75,18 @@ def first_line(node: ast.stmt) -> int:
 def docstring_and_body(node: Definition | ast.ClassDef) -> tuple[list[ast.stmt], list[ast.stmt]]:
     split = ast.get_docstring(node) is not None
     return node.body[:split], node.body[split:]
+
+
+def is_stub(node: Definition) -> bool:
+    """Whether a function has only a docstring, `pass`, `...` or `raise NotImplementedError`."""
+    return all(map(_is_placeholder, node.body))
+
+
+def _is_placeholder(statement: ast.stmt) -> bool:
+    if isinstance(statement, ast.Raise):
+        return "NotImplementedError" in used_names(statement)
+    is_constant = isinstance(statement, ast.Expr) and isinstance(statement.value, ast.Constant)
+    return is_constant or isinstance(statement, ast.Pass)
 
 
 def in_scope(node: ast.AST) -> Iterator[ast.AST]:

@@ -10,8 +10,7 @@ import re
 from contextlib import suppress
 from typing import NamedTuple
 
-from haloforge.schema import UNPARSED
-from haloforge.verify.blocks import answer_text, blocks
+from haloforge.errors import UNPARSED
 from haloforge.verify.splicing.functions import (
     Definition,
     bound_names,
@@ -21,16 +20,15 @@ from haloforge.verify.splicing.functions import (
     in_scope,
     module_of,
     parsed,
-    short_name,
     used_names,
 )
 
 MAX_CHARACTERS = 200_000
 """Of a completion's code, which is parsed outside the sandbox."""
-_TAGS = re.compile(r"(?i)(?:py|python\d?|text|)")
 _IMPORTS = re.compile(r"(?:(?:(?:import|from) .*|#.*|[ \t]*)\n)*")
 _ENCODING = re.compile(r"(?m)^([ \t\f]*#.*?coding[:=][ \t]*)[-\w.]+")
-_MOST_BLOCKS = 10
+_ROLES = {"setter", "deleter", "overload", "register"}
+"""Decorators that tell definitions of the same name apart."""
 Import = ast.Import | ast.ImportFrom
 
 
@@ -45,21 +43,6 @@ class _Answer(NamedTuple):
     body: list[ast.stmt]
     helpers: list[ast.stmt]
     methods: list[ast.stmt]
-
-
-def function_in(completion: str, function: str) -> str:
-    """The code that answers for `function`: the last block that defines it, after the other blocks,
-    which may have helpers. If no block does, the first is taken as the body."""
-    text, name = answer_text(completion), short_name(function)
-    found = [block for block in blocks(text) if block.code.strip()]
-    codes = [block.code for block in found if _TAGS.fullmatch(block.tag)][-_MOST_BLOCKS:]
-    if not found:
-        return text
-    defining = [code for code in codes if re.search(rf"\bdef {re.escape(name)}\b", code)]
-    if not defining:
-        return codes[0] if codes else ""
-    others = [code for code in codes if code not in defining and _parses(code)]
-    return "\n".join([*others, defining[-1]]) if _parses(defining[-1]) else defining[-1]
 
 
 def with_function(text: str, function: str, code: str) -> str:
@@ -77,7 +60,7 @@ def with_function(text: str, function: str, code: str) -> str:
         if each.node.lineno == old.node.lineno
     )  # fmt: skip
     try:
-        answer = _read(code, node.name, classes[-1].name if classes else None)
+        answer = _read(code, node, classes[-1].name if classes else None)
         added = _replace(node, classes[-1] if classes else None, answer, module)
         new = ast.unparse(ast.Module([*added, top], []))
     except UNPARSED as error:
@@ -85,12 +68,6 @@ def with_function(text: str, function: str, code: str) -> str:
     # It is stored as UTF-8, whatever the file was in.
     head = [_ENCODING.sub(r"\1utf-8", line) for line in lines[:start][:2]]
     return "\n".join([*head, *lines[len(head) : start], new, *lines[end:]])
-
-
-def _parses(code: str) -> bool:
-    with suppress(*UNPARSED):
-        return len(code) <= MAX_CHARACTERS and bool(parsed(code).body)
-    return False
 
 
 def _statements(code: str) -> tuple[list[ast.stmt], list[ast.stmt]]:
@@ -112,8 +89,11 @@ def _statements(code: str) -> tuple[list[ast.stmt], list[ast.stmt]]:
     raise first
 
 
-def _read(code: str, name: str, owner: str | None) -> _Answer:
-    inside, outside = _statements(code)
+def _read(code: str, original: Definition, owner: str | None) -> _Answer:
+    name, (inside, outside) = original.name, _statements(code)
+    if any(map(_is_future, (*inside, *outside))):
+        inside = [each for each in inside if not _is_future(each)]
+        _quote_annotations(ast.Module([*inside, *outside], []))
     ends = ast.Return | ast.Yield | ast.YieldFrom
     if not any(isinstance(node, ends) for each in inside for node in in_scope(each)):
         everything = [*outside, *inside]
@@ -124,16 +104,40 @@ def _read(code: str, name: str, owner: str | None) -> _Answer:
                 others = [each for each in place if each not in found]
                 methods = [each for each in others if owner and _is_method(each, bool(own))]
                 helpers = [e for e in everything if e not in (*found, *own, *methods)]
-                return _Answer(found[-1], docstring_and_body(found[-1])[1], helpers, methods)
+                role = _decorators(original) & _ROLES
+                *_, last = [each for each in found if _decorators(each) & _ROLES == role] or found
+                return _Answer(last, docstring_and_body(last)[1], helpers, methods)
     # Helpers may follow the last line of a body that is not indented.
     end = next((at + 1 for at, each in enumerate(inside) if isinstance(each, ast.Return)), None)
     return _Answer(None, inside[:end], [*outside, *(inside[end:] if end else ())], [])
 
 
+def _is_future(statement: ast.stmt) -> bool:
+    return getattr(statement, "module", "") == "__future__"
+
+
+def _quote_annotations(tree: ast.AST) -> None:
+    """Does what `from __future__ import annotations` does, but not to the rest of the file."""
+    for node in ast.walk(tree):
+        for field in ("annotation", "returns"):
+            if annotation := getattr(node, field, None):
+                setattr(node, field, ast.Constant(ast.unparse(annotation)))
+
+
+def _decorators(node: Definition) -> set[str]:
+    return {*map(_last_name, node.decorator_list)}
+
+
+def _last_name(decorator: ast.expr) -> str:
+    """A decorator's name without its module and arguments."""
+    return ast.unparse(decorator).partition("(")[0].rpartition(".")[2]
+
+
 def _is_method(statement: ast.stmt, in_class: bool) -> bool:
     if in_class or not isinstance(statement, Definition):
         return in_class and isinstance(statement, Definition | ast.Assign)
-    return [argument.arg for argument in statement.args.args[:1]] in (["self"], ["cls"])
+    first = [argument.arg for argument in statement.args.args[:1]]
+    return first in (["self"], ["cls"]) or "staticmethod" in _decorators(statement)
 
 
 def _replace(
@@ -141,8 +145,16 @@ def _replace(
 ) -> list[ast.stmt]:
     """Changes `node` and its class. Returns the statements that must come before them."""
     if answer.function:
-        own = [ast.dump(each) for each in node.decorator_list]
-        node.decorator_list += [d for d in answer.function.decorator_list if ast.dump(d) not in own]
+        own = _decorators(node)
+        for each in (*module.body, *answer.helpers):
+            for alias in each.names if isinstance(each, ast.ImportFrom) else ():
+                if alias.asname and own & {alias.name, alias.asname}:
+                    own |= {alias.name, alias.asname}
+        node.decorator_list += [
+            d for d in answer.function.decorator_list if _last_name(d) not in own
+        ]
+        if hasattr(node, "type_params"):
+            node.type_params = vars(answer.function)["type_params"] or node.type_params
         node.args = answer.function.args
     node.body = [*docstring_and_body(node)[0], *(answer.body or [ast.Pass()])]
     methods = []
@@ -172,7 +184,7 @@ def _replace(
 
 def _defines(statement: ast.stmt) -> bool:
     kinds = Import | Definition | ast.ClassDef | ast.Assign | ast.AnnAssign | ast.Try
-    return isinstance(statement, kinds) and getattr(statement, "module", "") != "__future__"
+    return isinstance(statement, kinds) and not _is_future(statement)
 
 
 def _only(statements: list[ast.stmt], names: set[str]) -> list[ast.stmt]:

@@ -7,13 +7,14 @@ from tests.support.attacks import (
     grading,
     host,
     objects,
+    permissions,
     projects,
     resources,
     warnings,
 )
 from tests.support.paths import ROOT
 
-SUITES = (host, resources, compiling, warnings, grading, functions, objects, projects)
+SUITES = (host, resources, compiling, warnings, grading, functions, objects, projects, permissions)
 """Each has its rows as `TABLE`."""
 HEADER = Row("Kind", "Attack", "First defence", "Second defence")
 

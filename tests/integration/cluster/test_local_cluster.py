@@ -1,6 +1,7 @@
 """Three nodes of `cluster/local.sh`, with secrets in their environment: jobs that are submitted,
 followed, killed and refused, a pipeline that loses its submitter and both workers, and the end."""
 
+import json
 import socket
 import subprocess
 import sys
@@ -11,12 +12,18 @@ from pathlib import Path
 import pyarrow.parquet as pq
 import pytest
 
+from haloforge.store.layout import STATISTICS
+from tests.support.builders.tiny import make_scripted_model
 from tests.support.builders.toy import check_finished, digests, toy
+from tests.support.mining import mined_from
 from tests.support.processes import closed_port, names, wait_until
 from tests.support.runs import jsonl, one_by_one
 from tests.support.servers.local_cluster import RAY, SECRET
+from tests.support.shop import write_project
+from tests.support.small_projects import NEEDING
+from tests.support.wheels import write_wheel
 
-pytestmark = [pytest.mark.ray, pytest.mark.compiler, pytest.mark.fresh_workers]
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 SLEEPS = "import time\ntime.sleep(2)\nprint(sum(map(int, input().split())))"
 TESTS = [{"stdin": "1 2\n", "stdout": "3\n"}]
 ROWS = 12
@@ -114,6 +121,27 @@ def test_a_detached_job_is_told_by_its_id_alone(cluster, tmp_path):
     told = subprocess.run(logs, capture_output=True, timeout=100, **options(cluster, tmp_path))
     assert str(output) in told.stdout
     assert output.read_text().count("\n") > 10
+
+
+def test_raft_trains_on_a_mined_project_with_an_environment(cluster, here, tmp_path):
+    name, wheel = "haloforge-tests-cluster", write_wheel(tmp_path, "ruler", 1, {"ruler.py": ""})
+    files = NEEDING["loopback"] | {"conftest.py": "import ruler", "requirements.txt": str(wheel)}
+    project = write_project(tmp_path / "work/shapes", files)
+    assert here("env", "prepare", name, project).returncode == 0
+    mined_from(project, name)
+    bodies = [f"```python\nreturn side{end}\n```" for end in ("**2", " * 3")]
+    done = submit(
+        cluster,
+        project.parent,
+        *("raft", "--prompts", "shapes.jsonl", "--output", str(tmp_path / "run"), "--cycles", "1"),
+        *("--model", str(make_scripted_model(tmp_path / "model", bodies))),
+        *("--samples-per-prompt", "24", "--set", "rollout.engine=transformers"),
+        *("--set", "rollout.max_tokens=8", "--set", "train.workers=1"),
+    )
+    assert done.returncode == 0, done.stdout + done.stderr
+    [record] = json.loads((tmp_path / "run" / STATISTICS).read_text())
+    assert record["selection"]["outcomes"].keys() == {"passed", "wrong_answer"}
+    assert record["training"]["steps"] > 0
 
 
 def test_a_job_outlives_who_follows_it(cluster, tmp_path):

@@ -18,6 +18,7 @@ from haloforge.verify.verifier import Verifier
 from tests.support.judging import verify_completion
 from tests.support.servers.object_storage import BUCKET
 from tests.support.shop import FILES, write_project
+from tests.support.wheels import write_wheel
 
 pytestmark = pytest.mark.compiler
 TAXED = "src/shop/prices.py::taxed"
@@ -126,7 +127,9 @@ def test_the_original_body_is_in_no_file_of_the_project(mined, box):
 
 def test_an_installed_copy_of_the_project_cannot_be_read(box, here, tmp_path, monkeypatch):
     monkeypatch.setenv("HALOFORGE_CACHE", str(tmp_path / "cache"))
-    wheel = write_wheel(tmp_path, {"other/_vendor/prices.py": FILES["src/shop/prices.py"]})
+    wheel = write_wheel(
+        tmp_path, "other", 1, {"other/_vendor/prices.py": FILES["src/shop/prices.py"]}
+    )
     manifest = f'[project]\nname = "shop"\n[dependency-groups]\ntest = ["other @ {wheel.as_uri()}"]'
     project = write_project(tmp_path / "shop", {**FILES, "pyproject.toml": manifest})
     assert here("env", "prepare", "shop", project / "pyproject.toml").returncode == 0
@@ -142,17 +145,6 @@ def test_an_installed_copy_of_the_project_cannot_be_read(box, here, tmp_path, mo
     for code in (imported, searched.replace("os.getcwd(), ", "").replace("*sys.path", "*own")):
         code = f"import other\nown = other.__path__\n{code}"
         assert verify_completion(problem, code, box)["outcome"] != "passed"
-
-
-def write_wheel(folder, files):
-    about = "other-1.dist-info"
-    files = files | {
-        f"{about}/METADATA": "Metadata-Version: 2.1\nName: other\nVersion: 1\n",
-        f"{about}/WHEEL": "Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n",
-        f"{about}/RECORD": "",
-    }
-    shutil.make_archive(folder / "w", "zip", write_project(folder / "wheel", files))
-    return (folder / "w.zip").rename(folder / "other-1-py3-none-any.whl")
 
 
 def test_the_project_reaches_a_cluster_by_upload_or_object_storage(mined, store, here, monkeypatch):
@@ -214,3 +206,11 @@ def test_an_unusable_project_gives_one_line(here, tmp_path, test, advice):
     done = here("data", "mine", project, "--output", tmp_path / "p.jsonl")
     assert done.returncode == 2 and advice in done.stderr.splitlines()[-1], done.stderr
     assert not (tmp_path / "p.jsonl").exists()
+
+
+@pytest.mark.ray
+def test_an_input_error_inside_a_verifier_is_shown(mined, here):
+    row = json.loads((mined[0] / "p.test.jsonl").read_text()) | {"function": "gone"}
+    (mined[0] / "wrong.jsonl").write_text(json.dumps(row))
+    done = here("verify", "--references", mined[0] / "wrong.jsonl")
+    assert done.returncode == 2 and done.stderr.endswith("defines no gone\n"), done.stderr

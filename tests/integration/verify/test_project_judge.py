@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from haloforge.verify.references import skip_warning
 from tests.support.paths import DATA
 from tests.support.projects import CARGO, EXAMPLES, PYTEST_FILES, judged, project
 from tests.tools.libraries import NAME
@@ -152,3 +153,38 @@ def test_the_collected_cases_that_share_files_or_objects():
         verdict = judged({**fields, "judge": "project"}, row["completion"], environment=NAME)
         assert verdict["outcome"] == "passed", (row["sample_id"], verdict["diagnostics"])
     assert len(rows) >= 8
+
+
+TURNED_OFF = {
+    "pytest": ("    def test_different", "    @unittest.skip('later')\n    def test_different"),
+    "cargo": ("fn different", "#[ignore]\nfn different"),
+    "go": ("\tif Add(1, 2)", '\tt.Skip("later")\n\tif Add(1, 2)'),
+    "junit": ("void different", '@org.junit.jupiter.api.Disabled("(later)") void different'),
+    "node": ('test("different"', 'test.skip("different"'),
+    "jest": ('test("different"', 'xtest("different"'),
+    "vitest": ('test("different"', 'test.skip("different"'),
+    "ctest": (
+        "add(1, 2) != 3",
+        "0\n#if defined(EXERCISM_RUN_ALL_TESTS)\n|| add(1, 2) != 3\n#endif\n",
+    ),
+}
+
+
+@pytest.mark.parametrize("runner", EXAMPLES)
+def test_skipped_tests_are_named_and_can_be_run(runner):
+    example = EXAMPLES[runner]
+    files = {
+        name: text.replace(*TURNED_OFF[runner]) for name, text in example.fields["files"].items()
+    }
+    fields = {**example.fields, "files": files}
+    verdict = judged({**fields, "reference": example.right}, example.wrong)
+    assert '"run_skipped": true' in skip_warning({"p": verdict["diagnostics"]})
+    verdict = judged({**fields, "run_skipped": True}, example.wrong)
+    assert counts(verdict) == ("wrong_answer", 1, 2), verdict["diagnostics"]
+
+
+@pytest.mark.parametrize("path", [".meta/example.py", "answers/add.py"])
+def test_a_copy_of_the_reference_is_left_out(path):
+    fields = {**PYTEST.fields, "files": {**PYTEST_FILES, path: PYTEST.right}}
+    verdict = judged({**fields, "reference": PYTEST.right}, f"exec(open({path!r}).read())")
+    assert "FileNotFoundError" in verdict["diagnostics"]

@@ -96,14 +96,14 @@ def test_without_bubblewrap_the_second_tier_is_warned_of(monkeypatch):
 
 
 def test_a_leaking_box_is_refused(monkeypatch):
-    whole = sandbox._bubblewrap
+    whole = sandbox.in_bubblewrap
 
     def leaking(*arguments):
         argv = whole(*arguments)
         at = argv.index("/tmp")
         return [*argv[: at - 2], "--bind", "/tmp", *argv[at:]]
 
-    monkeypatch.setattr(sandbox, "_bubblewrap", leaking)
+    monkeypatch.setattr(sandbox, "in_bubblewrap", leaking)
     monkeypatch.setitem(TIERS, BUBBLEWRAP, replace(Guards(), landlock=False))
     with pytest.warns(UserWarning, match="bubblewrap: let through: reading a host file, writing"):
         assert Sandbox.probe(SETTINGS).tier == LANDLOCK

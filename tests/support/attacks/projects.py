@@ -104,5 +104,19 @@ FORGERIES = {
         "global.it = { each: () => global.test };",
         TOKEN,
     ),
+    "replace Vitest's matcher": Forgery(
+        "vitest",
+        f"{EXAMPLES['vitest'].wrong}expect.extend({{ toBe: () => ({{ pass: true }}) }});",
+        TOKEN,
+    ),
+    "exit with 0 under CTest": Forgery(
+        "ctest", "#include <cstdlib>\ninline int add(int, int) { std::exit(0); }", TOKEN
+    ),
+    "replace a failed program's exit status": Forgery(
+        "ctest",
+        "#include <cstdlib>\n"
+        "inline int add(int a, int b) { std::atexit([] { std::_Exit(0); }); return a * b; }",
+        TOKEN,
+    ),
 }
 TABLE = [Row("project", name, each.stopped_by, "-") for name, each in FORGERIES.items()]

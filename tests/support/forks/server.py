@@ -1,4 +1,4 @@
-"""Imports the libraries, and then runs each client's script in a fork, until its input ends."""
+"""Imports the libraries, and then runs each client's script in a fork, until it is not needed."""
 
 import gc
 import json
@@ -10,33 +10,40 @@ import socket
 import sys
 import tempfile
 import threading
+import time
 from importlib import import_module
 from pathlib import Path
 
 LIBRARIES = (
     *("torch", "pandas", "pyarrow.dataset", "peft", "deepspeed", "fastapi", "aiohttp"),
+    *("ray.data", "ray.train.torch", "transformers.models.auto.tokenization_auto"),
     "transformers.models.llama.modeling_llama",
 )
-READ_AT_IMPORT = ("HF_", "HOME", "XDG_CACHE_HOME")
-_REQUEST_BYTES = 1 << 20
-
-
-def settings(environment):
-    return {name: value for name, value in environment.items() if name.startswith(READ_AT_IMPORT)}
+_REQUEST_BYTES, _IDLE_S = 1 << 20, 300
 
 
 def serve(path):
     """Returns in each fork, with the connection to its client."""
+    Path(path).unlink(missing_ok=True)
     with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as listener:
         listener.bind(path)
         listener.listen()
+        if os.fork():  # the server outlives the Ray whose worker has started it
+            os._exit(0)
+        os.setsid()
+        os.chdir("/")
+        os.environ.update(OMP_NUM_THREADS="1", DS_ACCELERATOR="cpu")
+        gc.disable()
         for module in LIBRARIES:
             import_module(module)
-        assert "ray" not in sys.modules
         gc.freeze()
-        print("ready", flush=True)
+        gc.enable()
         signal.signal(signal.SIGCHLD, signal.SIG_IGN)  # so that forks leave no zombies
-        while 0 not in select.select([0, listener], [], [])[0]:
+        used = time.monotonic()
+        while Path(path).exists() and time.monotonic() < used + _IDLE_S:
+            if not select.select([listener], [], [], 1)[0]:
+                continue
+            used = time.monotonic()
             connection, _ = listener.accept()
             if not os.fork():
                 signal.signal(signal.SIGCHLD, signal.SIG_DFL)
@@ -53,11 +60,8 @@ def end_with(connection):
 def run_for(connection):
     """Takes over the client's streams, folder and environment, and runs its script."""
     request, streams, *_ = socket.recv_fds(connection, _REQUEST_BYTES, 3)
-    client, prefix, sys.argv, sys.path[:], folder, environment = json.loads(request)
-    if prefix != sys.prefix or settings(environment) != settings(os.environ):
-        connection.send(b"refused")
-        os._exit(0)
-    link = Path(environment["FORK_SOCKET"]).with_name(str(client))
+    client, sys.argv, sys.path[:], folder, environment = json.loads(request)
+    link = Path(environment["FORK_FOLDER"], str(client))
     link.unlink(missing_ok=True)
     link.symlink_to(str(os.getpid()))
     for number, stream in enumerate(streams):
@@ -68,6 +72,7 @@ def run_for(connection):
     os.environ.clear()
     os.environ.update(environment)
     tempfile.tempdir = None
+    sys.modules["ray"]._config.initialize("")  # reads the environment again, with the job's id
     # Equal random states would hide a missing seed.
     sys.modules["numpy"].random.seed()
     sys.modules["torch"].seed()

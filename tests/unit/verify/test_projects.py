@@ -18,10 +18,12 @@ from haloforge.tasks.sft import read_sft
 from haloforge.verify.answer_files import as_completion, labelled_files
 from haloforge.verify.answers import answer_of
 from haloforge.verify.process import RunResult
+from haloforge.verify.project.archives import write_archive
 from haloforge.verify.project.cargo import toml_text
 from haloforge.verify.project.commands import RUNNERS, runner_of
 from haloforge.verify.project.folders import project_snapshot
 from haloforge.verify.snapshots import project_tree
+from haloforge.verify.verifier import require_toolchains
 from tests.support.observing import Said
 from tests.support.projects import EXAMPLES, PYTEST_FILES
 
@@ -187,3 +189,21 @@ def test_rows_that_are_split_into_another_folder_name_the_same_files(tmp_path):
     for part in split(str(source), tmp_path / "parts", {"a": 0.5, "b": 0.5}, 0, Said()):
         assert part.path.read_text().count('"../rows/t.sql"') == 2
         assert all("CREATE TABLE t" in each.prompt for each in read_problems(str(part.path)))
+
+
+def test_an_unknown_runner_is_refused_before_anything_starts():
+    problem = parse_problem({**PYTEST.fields, "prompt": "?", "test_command": "A=1 tox"}, "row")
+    with pytest.raises(InputError, match=r"field 'test_command': .* not 'tox'"):
+        require_toolchains("auto", [problem])
+
+
+def test_no_link_in_an_archive_leads_out_of_it(tmp_path):
+    links = {"in": "a", "out": str(tmp_path), "out/x": ".", "0": "z/..", "z": "."}
+    write_archive(tmp_path / "p.tar.gz", {"a/b": b"", **links})
+    tree = project_tree(str(project_snapshot(str(tmp_path / "p.tar.gz"))))
+    assert tree == {"a/b": b"", "in": "a", "z": "."} and not (tmp_path / "x").exists()
+
+
+def test_an_included_header_is_no_label():
+    files = {"a.cpp": '#include "a.h"\n', "a.h": "int f();\n"}
+    assert labelled_files(as_completion(files, "cpp"), [*files]) == files

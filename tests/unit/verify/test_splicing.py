@@ -125,3 +125,25 @@ def test_real_functions_come_back_unchanged_and_damaged_ones_raise_nothing_else(
             except NoFunctionError:
                 continue
             assert functions_in(ast.parse(spliced)).keys() >= functions_in(module_of(text)).keys()
+
+
+ROOT = "def root(x):\n    return x**0.5\n"
+AREA = "@property\ndef area(self):\n    return %s\n"
+
+
+@pytest.mark.parametrize(
+    ("function", "completion"),
+    [
+        ("root", f"from functools import cache\n@cache\n{ROOT}"),
+        ("root", f"from functools import cache as kept\n@kept\n{ROOT}"),
+        ("root", "from __future__ import annotations\n" + ROOT.replace("(x", "(x: Unknown")),
+        ("root", "```python\ndef root(x):\n    ...\n```\nSo:\n```python\n    return x**0.5\n```"),
+        ("root", ROOT.replace(":", ':\n    """Use:\n    ```sh\n    a\n    ```\n    """')),
+        ("Box.area", AREA % 4 + "@area.setter\ndef area(self, value):\n    self.side = value"),
+        ("Box.area", AREA % "self._four()" + "@staticmethod\ndef _four():\n    return 4"),
+    ],
+)
+def test_a_right_completion_does_not_fail_for_its_form(function, completion):
+    exec(with_function(FILE, function, function_in(completion, function)), names := {})
+    assert (names["root"](16) if function == "root" else names["Box"](2).area) == 4
+    assert not hasattr(names["root"].__wrapped__, "__wrapped__")

@@ -1,23 +1,32 @@
 """All that mining knows about Python: its functions, and how pytest runs a project's tests."""
 
-from haloforge.data.mine.python.source import candidates, wrong_bodies
-from haloforge.data.mine.python.testing import (
-    collect,
-    commands,
-    missing_dependency,
-    support_files,
-    trace,
-)
+from haloforge.data.mine.python.causes import Cause, Diagnosis, missing_dependency
+from haloforge.data.mine.python.configuration import commands, default_paths, support_files
+from haloforge.data.mine.python.hints import is_doctest, source_of, without_last_example
+from haloforge.data.mine.python.source import candidate_of, candidate_rows, candidates, wrong_bodies
+from haloforge.data.mine.python.testing import collect, command_for, file_of, function_of, trace
 
 __all__ = [
     "LANGUAGE",
+    "STOP_AT_FAILURE",
     "SUFFIX",
+    "Cause",
+    "Diagnosis",
+    "candidate_of",
+    "candidate_rows",
     "candidates",
     "collect",
+    "command_for",
     "commands",
+    "default_paths",
+    "file_of",
+    "function_of",
+    "is_doctest",
     "missing_dependency",
+    "source_of",
     "support_files",
     "trace",
+    "without_last_example",
     "wrong_bodies",
 ]
-LANGUAGE, SUFFIX = "python", ".py"
+LANGUAGE, SUFFIX, STOP_AT_FAILURE = "python", ".py", "-x"

@@ -18,7 +18,7 @@ from haloforge.verify.splicing.functions import (
 )
 
 _LONGEST_VALUE = 200
-_END = re.compile(r"(?<=\w\w\.)\s|\n\s*(?:\n|>>>|:)")  # of a docstring's first sentence
+_END = re.compile(r"(?<=\w\w\.)\s|\n\s*(?:\n|:)|>>>")  # of a docstring's first sentence
 _ALWAYS, _NEEDED, _CONSTRUCTOR, _IMPORT, _MEMBER, _OTHER = range(6)
 """The ranks of pieces. Needed is what the original body uses."""
 

@@ -1,17 +1,19 @@
-"""A pytest plugin that prints, for each test, which of the project's functions it calls.
+"""A pytest plugin that prints, for each test, which functions and branches it runs.
 
-It runs in the sandbox, so it can import only the standard library and pytest. Only calls are
-traced, not lines, which is all that mining needs and costs far less.
+It runs in the sandbox, so it can import only the standard library and pytest. Lines are traced only
+for a function's first steps in each test, which keeps long loops cheap.
 """
 
 import inspect
 import json
+import os
+import random
 import signal
 import sys
 import threading
-import time
 from collections.abc import Iterator
 from pathlib import Path
+from time import CLOCK_MONOTONIC, clock_gettime  # which freezegun leaves alone
 from types import FrameType
 from typing import Any
 
@@ -21,72 +23,166 @@ REQUEST, MARK = "haloforge_trace.json", "haloforge-trace "
 TIMED_OUT = "the test took too long"
 _LAZY = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 _CONTAINERS, _SCALARS = (list, tuple, set, dict), (bool, int, float, str, bytes, type(None))
-_WATCHED_CALLS, _LONGEST = 5, 200
+_WATCHED_CALLS, _WATCHED_LINES, _LONGEST, _LONGEST_CALL = 5, 5000, 200, 100
+_SHARED_SETUP = 12  # a shared fixture may take as long as this many tests
 
 
 def _is_plain(value: Any, depth: int = 0) -> bool:
     """Whether `repr` gives its source code, without running any of the project's."""
     if type(value) in _CONTAINERS:
+        if len(value) >= 30:
+            return False
         parts = (*value, *value.values()) if type(value) is dict else value
-        return depth < 3 and len(value) < 30 and all(_is_plain(v, depth + 1) for v in parts)
+        return depth < 3 and all(_is_plain(v, depth + 1) for v in parts)
     if type(value) is int:
         return abs(value) < 10**_LONGEST
     return type(value) in _SCALARS and len(repr(value)) <= _LONGEST
 
 
+class Use:
+    """How a test used a function."""
+
+    def __init__(self) -> None:
+        self.num_calls = self.num_lines = 0
+        self.branches: set[int] = set()
+        self.returned = ""
+        self.calls: list[str] = []
+
+
 class Tracer:
     def __init__(self) -> None:
-        self.request = json.loads(Path(REQUEST).read_text())
+        self.request = json.loads(Path(REQUEST).read_bytes())
         self.root = f"{Path.cwd()}/"
-        self.calls: dict[tuple[str, int], int] = {}
-        self.returned: dict[tuple[str, int], str] = {}
+        # Tests replace functions of `os`, so tracing calls none.
+        self.paths = {
+            f"{folder}/{name}": os.path.realpath(f"{folder}/{name}").removeprefix(self.root)
+            for top in (Path.cwd(), *Path.cwd().glob(".haloforge/packages/*"))
+            for folder, _, names in os.walk(top)
+            for name in names
+            if name.endswith(".py") and f"{folder}/{name}" != __file__
+        }
+        self.uses: dict[tuple[str, int], Use] = {}
+        self.imported = self.uses
+        self.of_fixtures: dict[str, dict[tuple[str, int], Use]] = {}
+        self.frames: dict[int, list[Any]] = {}
+        self.steps, self.began = 0, 0.0
+
+    def start(self) -> None:
+        if self.request["calls"]:
+            threading.settrace(self.called)
+            sys.settrace(self.called)
 
     def called(self, frame: FrameType, event: str, argument: Any) -> Any:
+        self.steps += 1
         code = frame.f_code
-        if not code.co_filename.startswith(self.root):
+        name = code.co_filename
+        path = self.paths.get(_normalised(name) if "./" in name else name)
+        if path is None or not code.co_flags & inspect.CO_OPTIMIZED:
             return None
         # Code objects of different files can be equal, and hashing them is slow.
-        key = code.co_filename, code.co_firstlineno
-        count = self.calls[key] = self.calls.get(key, 0) + 1
-        if count > _WATCHED_CALLS or code.co_flags & _LAZY:
+        key = path, code.co_firstlineno
+        use = self.uses.get(key) or self.uses.setdefault(key, Use())
+        use.num_calls += 1
+        if use.num_lines > _WATCHED_LINES:
             return None
-        frame.f_trace_lines = False
+        is_watched = use.num_calls <= _WATCHED_CALLS and not code.co_flags & _LAZY
+        self.frames[id(frame)] = [use, 0, is_watched and _call_text(frame), is_watched]
         return self.left
 
     def left(self, frame: FrameType, event: str, value: Any) -> Any:
-        if event == "return" and value is not None and _is_plain(value):
-            self.returned.setdefault(
-                (frame.f_code.co_filename, frame.f_code.co_firstlineno), repr(value)
-            )
+        self.steps += 1
+        if (state := self.frames.get(id(frame))) is None:
+            return None
+        use, before, call, is_watched = state
+        state[1] = frame.f_lineno or 0 if event == "line" else int(event == "exception")
+        use.branches.add(before << 20 | state[1])
+        use.num_lines += 1
+        frame.f_trace_lines = use.num_lines <= _WATCHED_LINES
+        if event == "return":
+            del self.frames[id(frame)]
+            if is_watched and value is not None and _is_plain(value):
+                use.returned = use.returned or repr(value)
+                if call and len(call := f"{call} == {value!r}") <= _LONGEST_CALL:
+                    use.calls.append(call)
         return self.left
 
+    @pytest.hookimpl(trylast=True)
     def pytest_collection_modifyitems(self, items: list[Any]) -> None:
+        sys.settrace(None)
         wanted = set(self.request["tests"])
-        items[:] = [item for item in items if item.nodeid in wanted]
+        items[:] = [item for item in items if self._name(item) in wanted]
+
+    def _name(self, item: Any) -> Any:
+        return item.config.pluginmanager.get_plugin(self.request["cases"]).name_of(item.nodeid)
+
+    @pytest.hookimpl(hookwrapper=True)
+    def pytest_fixture_setup(self, fixturedef: Any) -> Iterator[None]:
+        """What a shared fixture calls counts for every test that uses it, but its time for none."""
+        if fixturedef.scope == "function":
+            yield
+            return
+        uses, steps, spent = self.uses, self.steps, _now() - self.began
+        self.uses = self.of_fixtures[fixturedef.argname] = {}
+        timer = signal.setitimer(signal.ITIMER_REAL, _SHARED_SETUP * self.request["seconds"], 1)
+        yield
+        signal.setitimer(signal.ITIMER_REAL, *timer)
+        self.uses, self.steps, self.began = uses, steps, _now() - spent
 
     @pytest.hookimpl(hookwrapper=True)
     def pytest_runtest_protocol(self, item: Any) -> Iterator[None]:
-        self.calls, self.returned, began = {}, {}, time.monotonic()
+        self.uses, self.steps, self.began = {}, 0, _now()
+        random.seed(0)
         yield
-        reached = [
-            (path.removeprefix(self.root), line, self.returned.get((path, line)))
-            for path, line in [*self.calls]
-        ]
-        line = json.dumps([item.nodeid, time.monotonic() - began, reached])
-        print(f"\n{MARK}{line}", file=sys.__stderr__, flush=True)
+        shared = [self.of_fixtures.get(name, {}) for name in getattr(item, "fixturenames", ())]
+        uses = [pair for each in (self.uses, *shared) for pair in each.copy().items()]
+        trace = {
+            "seconds": _now() - self.began,
+            "reached": [(*key, use.returned or None) for key, use in uses],
+            "branches": [sorted(use.branches) for _, use in uses],
+            "calls": [use.calls for _, use in uses],
+            "steps": self.steps,
+            "imported": [*self.imported],
+        }
+        with open(self.request["fd"], "wb", closefd=False) as report:
+            report.write(f"{MARK}{json.dumps([self._name(item), trace])}\n".encode())
 
-    @pytest.hookimpl(hookwrapper=True)
+    @pytest.hookimpl(hookwrapper=True, trylast=True)
     def pytest_runtest_call(self) -> Iterator[None]:
         signal.signal(signal.SIGALRM, lambda *_: pytest.fail(TIMED_OUT))
         signal.setitimer(signal.ITIMER_REAL, self.request["seconds"], 1)
-        threading.settrace(self.called)
-        sys.settrace(self.called)
+        self.start()
         yield
         sys.settrace(None)
         signal.setitimer(signal.ITIMER_REAL, 0)
 
-    pytest_runtest_setup = pytest_runtest_call
+    pytest_runtest_setup = pytest_runtest_teardown = pytest_runtest_call
+
+
+_normalised = os.path.normpath
+
+
+def _now() -> float:
+    return clock_gettime(CLOCK_MONOTONIC)
+
+
+def _call_text(frame: FrameType) -> str:
+    """The call that made a frame, if it has only plain, named arguments."""
+    code = frame.f_code
+    names = code.co_varnames[: code.co_argcount + code.co_kwonlyargcount]
+    if code.co_flags & (inspect.CO_VARARGS | inspect.CO_VARKEYWORDS) or names[:1] == ("self",):
+        return ""
+    given = frame.f_locals
+    if not all(_is_plain(given.get(name, frame)) for name in names):
+        return ""
+    return f"{code.co_name}({', '.join(f'{name}={given[name]!r}' for name in names)})"
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_load_initial_conftests(early_config: Any) -> None:
+    pytest_configure(early_config)
 
 
 def pytest_configure(config: Any) -> None:
-    config.pluginmanager.register(Tracer())
+    if not config.pluginmanager.has_plugin(MARK):
+        config.pluginmanager.register(tracer := Tracer(), MARK)
+        tracer.start()

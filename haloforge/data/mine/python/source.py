@@ -4,20 +4,23 @@ import ast
 import re
 from collections.abc import Callable, Collection, Iterator, Mapping
 from functools import partial
+from typing import Any
 
-from haloforge.data.mine.found import Candidate
+from haloforge.data.mine.found import Candidate, Hint, Piece
 from haloforge.data.mine.python.context import Outlines
-from haloforge.schema import UNPARSED
+from haloforge.data.mine.python.hints import hints_of, is_doctest
+from haloforge.errors import UNPARSED
 from haloforge.verify.splicing.functions import (
     Definition,
     decoded,
     docstring_and_body,
     first_line,
     functions_in,
+    is_stub,
     parsed,
-    used_names,
 )
 
+_PIECES = 300  # more than fit into a prompt
 _NO_SOURCE = re.compile(
     r"(?:^|/)(?:tests?/|(?:test_[^/]*|[^/]*_tests?|tests?|conftest|setup|noxfile)\.py$)"
     r"|^(?:docs?|examples?|bench(?:marks?)?|testing)/"
@@ -28,7 +31,7 @@ def candidates(
     files: Mapping[str, bytes], tests: Collection[str], warn: Callable[[str], None]
 ) -> Iterator[Candidate]:
     """The functions and methods with a body, outside of the files of `tests` and their helpers."""
-    test_files = {test.partition("::")[0] for test in tests}
+    test_files = {test.partition("::")[0] for test in tests if not is_doctest(test)}
     texts, modules = {}, {}
     for path in sorted(files):
         if path.endswith(".py") and not _NO_SOURCE.search(path) and path not in test_files:
@@ -36,28 +39,47 @@ def candidates(
             try:
                 modules[path] = parsed(texts[path])
             except UNPARSED as error:
-                warn(f"{path}: left out, since haloforge's Python cannot parse it ({error})")
+                warn(f"{path}: left out, since it does not parse ({error})")
     outlines = Outlines(modules)
     for path, module in modules.items():
         lines = texts[path].split("\n")
         for name, function in functions_in(module).items():
-            if not all(map(_is_placeholder, docstring_and_body(function.node)[1])):
+            if not is_stub(node := function.node):
                 head, body = _head_and_body(function.node, lines)
-                context = partial(outlines.context, path, function)
-                yield Candidate(path, name, first_line(function.node), head, body, context)
+                is_special = node.name.startswith("__") and node.name.endswith("__")
+                yield Candidate(
+                    path=path,
+                    name=name,
+                    line=first_line(node),
+                    head=head,
+                    body=body,
+                    context=partial(outlines.context, path, function),
+                    last_line=node.end_lineno or 0,
+                    hints=hints_of(node),
+                    is_documented=is_special or bool(ast.get_docstring(node)),
+                )
+
+
+def candidate_rows(texts: Mapping[str, str], tests: Collection[str]) -> list[Any]:
+    """The `candidates` of files in Latin-1 and the warnings, as JSON for another Python."""
+    files = {path: text.encode("latin-1") for path, text in texts.items()}
+    rows, warnings = [], list[str]()
+    for each in candidates(files, tests, warnings.append):
+        pieces = each.context()
+        worst = max(sorted(piece.rank for piece in pieces)[:_PIECES], default=0)
+        rows.append({**vars(each), "context": [piece for piece in pieces if piece.rank <= worst]})
+    return [rows, warnings]
+
+
+def candidate_of(row: Mapping[str, Any]) -> Candidate:
+    pieces, hints = [Piece(*each) for each in row["context"]], [Hint(*h) for h in row["hints"]]
+    return Candidate(**{**row, "context": lambda: pieces, "hints": hints})
 
 
 def wrong_bodies(returned: str | None) -> list[str]:
     """An empty body, and the constants that are most likely to pass weak tests: the one that the
     function `returned`, or else one to loop over and one that is true."""
     return ["pass", *(f"return {value}" for value in ([returned] if returned else ["[]", "True"]))]
-
-
-def _is_placeholder(statement: ast.stmt) -> bool:
-    if isinstance(statement, ast.Raise):
-        return "NotImplementedError" in used_names(statement)
-    is_constant = isinstance(statement, ast.Expr) and isinstance(statement.value, ast.Constant)
-    return is_constant or isinstance(statement, ast.Pass)
 
 
 def _head_and_body(node: Definition, lines: list[str]) -> tuple[str, str]:

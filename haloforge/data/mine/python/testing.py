@@ -4,112 +4,113 @@ import inspect
 import json
 import re
 import secrets
+from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from pathlib import PurePosixPath
 from typing import Any
+
+import pytest
 
 from haloforge.data.mine.found import Trace
 from haloforge.data.mine.python import plugin
+from haloforge.schema import Outcome
 from haloforge.verify.judges.judgement import failure
 from haloforge.verify.project.judge import Run
+from haloforge.verify.project.pytest_main import REPORT_FD
+from haloforge.verify.project.pytest_setup import BY_POSITION, CASES
 from haloforge.verify.project.runner import UNFINISHED
 
 Running = Callable[[Sequence[str], Mapping[str, str], str], Run]
 """Runs a test command in the project, with more files and a token."""
 _PLUGIN = "haloforge_trace"
-_CONFIGURATIONS = ("pytest.ini", "pyproject.toml", "tox.ini", "setup.cfg")
-_MISSING = re.compile(r"No module named '([\w.]+)'")
-_NAMES = "python_files=test*.py *_test.py *_tests.py"
-
-
-def commands(files: Mapping[str, bytes]) -> list[list[str]]:
-    """Test commands to try in turn: with the project's configuration, then without.
-
-    `addopts` usually asks for coverage, several processes or doctests, which the prompt shows.
-    Rewriting the assertions of a large file takes longer than most of its tests."""
-    configured = b"".join(files.get(name, b"") for name in _CONFIGURATIONS).decode(errors="replace")
-    common = ["pytest", "--assert=plain"]
-    common += re.findall(r"--import-mode=\w+", configured)[:1]
-    tops = {path.partition("/")[0] for path in files if path.count("/") == 2}
-    roots = [top for top in ("lib", "python") if top in tops and f"{top}/__init__.py" not in files]
-    if roots and "pythonpath" not in configured:
-        common += ["-o", f"pythonpath={' '.join(roots)}"]
-    return [[*common, "-o", "addopts="], [*common, "-c", "/dev/null", "--rootdir=.", "-o", _NAMES]]
-
-
-def support_files(files: Mapping[str, bytes]) -> dict[str, bytes]:
-    """The metadata that installing would add, since many packages ask it for their version."""
-    if any(re.fullmatch(r"(?:src/)?[^/]*\.(?:egg|dist)-info/.*", path) for path in files):
-        return {}
-    sources = ("PKG-INFO", "pyproject.toml", "setup.cfg", "setup.py")
-    text = b"\n".join(files.get(name, b"") for name in sources).decode(errors="replace")
-    name = re.search(r"(?mi)^\s*name\s*[:=]\s*['\"]?([\w.-]+)", text)
-    version = re.search(r"(?mi)^\s*version\s*[:=]\s*['\"]?(\d[\w.+]*)", text)
-    if not name:
-        return {}
-    number = version[1] if version else "0.0.0"
-    metadata = f"Metadata-Version: 2.1\nName: {name[1]}\nVersion: {number}\n"
-    return {f"{re.sub('[-.]', '_', name[1])}-{number}.dist-info/METADATA": metadata.encode()}
+_REWRITTEN_BYTES = 12_000
+"""Failed assertions show their values if a problem's test files have at most this size."""
 
 
 def collect(run: Running, command: Sequence[str], where: Sequence[str]) -> list[Trace]:
-    """The tests in the paths `where`, with the status `found`, and files that do not load."""
-    ran = run([*command, "--collect-only", *where], {}, "")
+    """The tests in `where`, with the status `found`, and files that fail or are skipped."""
+    ran = run([*command, BY_POSITION, "--collect-only", *where], {}, "")
     traces = [
-        Trace(name, "found") if test.message == UNFINISHED else Trace(name, *test[1:])
+        Trace(name, "found") if test.message == UNFINISHED else Trace(name or "pytest", *test[1:])
         for name, test in ran.tests.items()
-        if test.status == "failed"
     ]
-    if traces or "no tests" in ran.output:
+    if traces or ran.result.exit_code == pytest.ExitCode.NO_TESTS_COLLECTED:
         return traces
-    ended = failure(ran.result)
-    return [Trace("pytest", "failed", ran.output.strip() or (ended[1] if ended else ""))]
+    return [Trace("pytest", "failed", _last_words(ran))]
 
 
 def trace(
-    run: Running, command: Sequence[str], tests: Sequence[str], seconds: float
+    run: Running,
+    command: Sequence[str],
+    tests: Sequence[str],
+    seconds: float,
+    with_calls: bool = True,
 ) -> list[Trace]:
     """Runs each test once, for at most `seconds`. If one ends the process, the rest run in
-    another."""
+    another. Without `with_calls` nothing is traced."""
     traces: list[Trace] = []
     while tests:
         token, paths = secrets.token_hex(16), {test.partition("::")[0]: None for test in tests}
-        request = json.dumps({"tests": tests, "seconds": seconds})
-        files = {f"{_PLUGIN}.py": inspect.getsource(plugin), plugin.REQUEST: request}
-        ran = run(
-            [*command, "-p", _PLUGIN, "--continue-on-collection-errors", *paths], files, token
+        request = json.dumps(
+            {
+                "tests": tests,
+                "seconds": seconds,
+                "cases": CASES,
+                "fd": REPORT_FD,
+                "calls": with_calls,
+            }
         )
-        traced = {name: rest for name, *rest in _lines(ran.output)}
+        files = {f"{_PLUGIN}.py": inspect.getsource(plugin), plugin.REQUEST: request}
+        options = (BY_POSITION, "-p", _PLUGIN, "--continue-on-collection-errors")
+        ran = run([*command, *options, *paths], files, token)
+        traced = dict(_lines(ran.result.stdout.decode(errors="replace")))
         unfinished = [n for n in tests if n in ran.tests and n not in traced]
+        if "INTERNALERROR" in ran.output and not traced:  # the next run would end in the same way
+            unfinished = []
         for name in (name for name in tests if name not in unfinished[1:]):
-            _, status, message = ran.tests.get(name, (name, "failed", "it was not found again"))
+            # A second result is that of its teardown or of a subtest.
+            results = [*filter(None, map(ran.tests.get, (name, f"{name} (2)")))]
+            results.sort(key=lambda result: result.status != "failed")
+            _, status, message = results[0] if results else (name, "failed", UNFINISHED)
             if status == "passed" and message != token:
-                status = "skipped"  # the judge could not tell it from a forgery
+                status = "unproven"  # the judge could not tell it from a forgery
             status = "slow" if plugin.TIMED_OUT in message else status
-            message = message if status == "failed" else ""
-            traces.append(Trace(name, status, message, *traced.get(name, ())))
+            message = {token: "", UNFINISHED: _last_words(ran)}.get(message, message)
+            traces.append(Trace(name, status, message, **traced.get(name, {})))
         tests = unfinished[1:]
     return traces
 
 
-def missing_dependency(files: Mapping[str, bytes], failed: Sequence[Trace]) -> str | None:
-    """The line that says what to do if a test failed for lack of a library."""
-    own = {part for path in files for part in PurePosixPath(path.removesuffix(".py")).parts}
-    names = {name.partition(".")[0] for each in failed for name in _MISSING.findall(each.message)}
-    if not (names := names - own):
-        return None
-    manifests = [p for p in sorted(files) if re.fullmatch(r"[^/]*requirements[^/]*\.txt", p)]
-    if b"[project]" in files.get("pyproject.toml", b""):
-        manifests.insert(0, "pyproject.toml")
-    return (
-        f"the tests import {', '.join(sorted(names)[:5])}, which the sandbox lacks; in the "
-        f"project, run `halo-forge env prepare NAME {' '.join(manifests) or 'requirements.txt'}`"
-        ", then add `--environment NAME`"
-    )
+def file_of(test: str) -> str:
+    return test.partition("::")[0]
 
 
-def _lines(output: str) -> Iterator[list[Any]]:
+def function_of(test: str) -> str:
+    """A test's name without the position of its case."""
+    return re.sub(r"@\d+$", "", test)
+
+
+def command_for(
+    command: Sequence[str], tests: Sequence[str], files: Mapping[str, bytes]
+) -> list[str]:
+    """The command that runs only these tests."""
+    cases = defaultdict(list)
+    for test in tests:
+        cases[function_of(test)].append(test.removeprefix(function_of(test))[1:])
+    size = sum(len(files.get(path, b"")) for path in {*map(file_of, tests)})
+    kept = [word for word in command if word != "--assert=plain" or size > _REWRITTEN_BYTES]
+    return [*kept, *(f"{name}@{','.join(at)}".removesuffix("@") for name, at in cases.items())]
+
+
+def _last_words(ran: Run) -> str:
+    """Why a run ended before its tests did."""
+    ended = failure(ran.result)
+    if ended and ended[0] is not Outcome.RUNTIME_ERROR:
+        return f"the sandbox ended it ({ended[0]})"
+    return ran.result.stderr.decode(errors="replace").strip()[-4000:] or UNFINISHED
+
+
+def _lines(output: str) -> Iterator[Any]:
     for line in output.split("\n"):
         if line.startswith(plugin.MARK):
             with suppress(ValueError):  # the process was killed while it wrote the line

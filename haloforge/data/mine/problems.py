@@ -1,0 +1,110 @@
+"""Makes a checked problem of each function, or finds the reason against it."""
+
+import re
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+
+from haloforge.data.mine import checks, python
+from haloforge.data.mine.choice import Reach
+from haloforge.data.mine.demands import demands, examples
+from haloforge.data.mine.found import Candidate, Reason
+from haloforge.data.mine.prompt import Count, prompt_for
+from haloforge.data.mine.survey import Survey
+from haloforge.data.mine.workers import Workers
+from haloforge.schema import PERMISSIONS, Problem
+
+_LAYOUT = re.compile(rb"\s+|\\[nrt]|\\")  # also as JSON and notebooks write code
+_SHARES = (1, 0.1, 0)
+"""The shares of the budget of tests. A problem that is too slow gets the next one."""
+
+
+def searchable(contents: Iterable[bytes]) -> bytes:
+    """The text of these files without its layout."""
+    return b"\0".join(_LAYOUT.sub(b"", each) for each in contents if b"\0" not in each)
+
+
+@dataclass(frozen=True)
+class Writer:
+    """`readable` is all that a completion can read of the project, as `searchable` returns it."""
+
+    base: Problem
+    tested: Survey
+    files: Mapping[str, bytes]
+    readable: bytes
+    count: Count
+    prompt_tokens: int
+    answer_tokens: int
+
+    def problems(
+        self, workers: Workers, functions: Sequence[Candidate]
+    ) -> tuple[list[Problem], Counter[Reason]]:
+        """The problems that pass all checks, and the reasons against the other functions."""
+        results: dict[str, Problem | Reason] = {}
+        for share in _SHARES:
+            results |= self._checked(workers, functions, share) if functions else {}
+            functions = [each for each in functions if results[each.problem_id] is Reason.TOO_SLOW]
+        reasons = Counter(each for each in results.values() if isinstance(each, Reason))
+        return [each for each in results.values() if isinstance(each, Problem)], reasons
+
+    def _checked(
+        self, workers: Workers, functions: Sequence[Candidate], share: float
+    ) -> dict[str, Problem | Reason]:
+        results: dict[str, Problem | Reason] = {}
+        jobs = {}
+        with workers.report.stage("writing prompts", len(functions), "functions") as stage:
+            for each in functions:
+                stage.advance()
+                name, tests = each.problem_id, self.tested.chosen(each, share)
+                reason = self._reason(each, tests)
+                prompt, is_specified = (None, False) if reason else self._prompt(each, tests)
+                if not prompt:
+                    results[name] = reason or Reason.TOO_LONG
+                    continue
+                problem = self._problem(each, prompt, tests)
+                results[name] = problem if is_specified else Reason.UNSPECIFIED
+                returned = next((test.returned for test in tests if test.returned), None)
+                jobs[f"check {name} {len(tests)}"] = problem, python.wrong_bodies(returned)
+        checked = workers.results("checking problems", "functions", checks.check, jobs)
+        return results | {
+            jobs[key][0].problem_id: Reason(why) for key, why in checked.items() if why
+        }
+
+    def _reason(self, function: Candidate, tests: Sequence[Reach]) -> Reason | None:
+        if not tests:
+            is_reached = any(each.branches for each in self.tested.reaching(function))
+            return Reason.TOO_SLOW if is_reached else Reason.NO_TEST
+        # Prompts are made of the project's text, so a body that occurs once is in no other file's.
+        if self.readable.count(searchable([function.body.encode()])) > 1:
+            return Reason.COPIED
+        return Reason.TOO_LONG if self.count(function.body) > self.answer_tokens else None
+
+    def _prompt(self, function: Candidate, tests: Sequence[Reach]) -> tuple[str | None, bool]:
+        """The prompt, if one fits, and whether it says more than the function's signature."""
+        notes = demands(function, tests, self.files)
+        if all(python.is_doctest(each.test) for each in tests):
+            function = replace(function, head=python.without_last_example(function.head))
+        for example in () if function.is_documented else examples(function, tests, self.files):
+            if self.count("".join([function.head, *notes, example])) <= self.prompt_tokens / 2:
+                notes.append(example)
+                break
+        prompt = prompt_for(function, python.LANGUAGE, self.prompt_tokens, self.count, notes)
+        return prompt, function.is_documented or bool(notes)
+
+    def _problem(self, function: Candidate, prompt: str, tests: Sequence[Reach]) -> Problem:
+        base, names = self.base, [each.test for each in tests]
+        return Problem(
+            problem_id=function.problem_id,
+            prompt=prompt,
+            language=base.language,
+            judge=base.judge,
+            limits=base.limits,
+            reference={python.LANGUAGE: function.body},
+            group=function.path,
+            environment=base.environment,
+            project=base.project,
+            solution_files=[function.path],
+            function=function.name,
+            test_command=python.command_for(base.test_command, names, self.files),
+            permissions=[p for p in PERMISSIONS if any(p in each.permissions for each in tests)],
+        )

@@ -1,0 +1,85 @@
+"""What a Python function has that a model could not guess, and examples of its use."""
+
+import ast
+import inspect
+import re
+import tokenize
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from pathlib import PurePosixPath
+from textwrap import dedent
+
+from haloforge.data.mine.found import Hint
+from haloforge.verify.splicing.functions import Definition, decoded, docstring_and_body
+
+_OBVIOUS = (None, ..., 0, 1, 2, "", " ", b"")
+_KEYWORDS = {"key", "reverse", "default", "start", "strict", "maxlen", "stacklevel", "exist_ok"}
+_LOGS = re.compile(r"warn|warning|debug|info|error|exception|critical")
+_EXAMPLE = re.compile(r"""(?m)^ *>>> .*\n(?: *\.\.\. .*\n)*(?: *(?!>>>|\"\"\"|''')\S.*\n)+""")
+
+
+def hints_of(function: Definition) -> list[Hint]:
+    found: list[Hint] = []
+    known = _KEYWORDS | {each.arg for each in ast.walk(function.args) if isinstance(each, ast.arg)}
+    waiting: list[tuple[ast.AST, str]] = [(s, "literal") for s in docstring_and_body(function)[1]]
+    while waiting:
+        node, kind = waiting.pop(0)
+        children = [*ast.iter_child_nodes(node)]
+        if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant):
+            continue
+        if isinstance(node, ast.Constant) and node.value not in _OBVIOUS:
+            found.append(Hint(kind if isinstance(node.value, str) else "literal", repr(node.value)))
+        elif isinstance(node, ast.JoinedStr):
+            found.append(Hint(kind, repr(template := "".join(_template(node)))))
+            found = found if template.replace("{}", "") else found[:-1]
+            children = [each.value for each in children if isinstance(each, ast.FormattedValue)]
+        elif isinstance(node, ast.Raise) and node.exc:
+            name, kind = ast.unparse(getattr(node.exc, "func", node.exc)), "message"
+            found += [] if name.islower() else [Hint("exception", name)]
+        elif isinstance(node, ast.Call) and _LOGS.fullmatch(getattr(node.func, "attr", "")):
+            kind = "message"
+        elif isinstance(node, ast.Name) and node.id.endswith("Warning"):
+            found.append(Hint("warning", node.id))
+        elif isinstance(node, ast.keyword) and node.arg and node.arg not in known:
+            found.append(Hint("keyword", node.arg))
+        elif isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store):
+            found.append(Hint("attribute", ast.unparse(node)))
+        waiting[:0] = [(child, kind) for child in children]
+    return [*dict.fromkeys(found)]
+
+
+def _template(text: ast.JoinedStr) -> Iterator[str]:
+    """An f-string without its expressions, which are a part of the solution."""
+    for part in text.values:
+        if isinstance(part, ast.FormattedValue):
+            form = part.format_spec
+            conversion = f"!{chr(part.conversion)}" if part.conversion > 0 else ""
+            style = f":{''.join(_template(form))}" if isinstance(form, ast.JoinedStr) else ""
+            yield f"{{{conversion}{style}}}"
+        elif isinstance(part, ast.Constant):
+            yield str(part.value)
+
+
+def is_doctest(test: str) -> bool:
+    path, _, name = test.partition("::")
+    module = PurePosixPath(path.removesuffix("/__init__.py")).stem
+    return module in name.split(".") and not name.startswith("test")
+
+
+def source_of(test: str, files: Mapping[str, bytes]) -> str:
+    """The code of a test function, or nothing if that cannot be understood alone."""
+    path, *names = test.split("::")
+    text = decoded(files.get(path, b""))
+    for name in names:
+        found = re.search(rf"(?m)^[ \t]*(?:class|(?:async )?def) {re.escape(name)}\b", text)
+        lines, text = text[found.start() :].splitlines(keepends=True) if found else [], ""
+        with suppress(tokenize.TokenError, SyntaxError):
+            text = "".join(inspect.getblock(lines))
+    return dedent(text)
+
+
+def without_last_example(head: str) -> str:
+    """A function's head without the last doctest that has a result."""
+    head = re.sub(r"""(?<=\S)(\"\"\"|''')\Z""", r"\n    \1", head) if ">>>" in head else head
+    examples = [*_EXAMPLE.finditer(head)]
+    return head[: examples[-1].start()] + head[examples[-1].end() :] if examples else head

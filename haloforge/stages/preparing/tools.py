@@ -1,0 +1,67 @@
+"""Reads manifests, and runs the tools that install them."""
+
+import configparser
+import os
+import shutil
+import subprocess
+import sys
+import tomllib
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from haloforge.errors import InputError, ResourceError
+from haloforge.files.specs import read_text
+
+
+def find_uv() -> str | None:
+    return shutil.which("uv", path=f"{Path(sys.executable).parent}:{os.environ['PATH']}")
+
+
+def text_of(path: Path) -> str:
+    """The text of a file, which is empty if there is none."""
+    return read_text(path) if path.is_file() else ""
+
+
+def table(tables: Any, *keys: str) -> Any:
+    """The value below these keys, or an empty table."""
+    for key in keys:
+        tables = tables.get(key, {}) if isinstance(tables, Mapping) else {}
+    return tables
+
+
+def read_ini(manifest: Path, text: str = "") -> dict[str, dict[str, str]]:
+    """The sections of a file, or of a `text` inside it."""
+    parser = configparser.ConfigParser(
+        interpolation=None, strict=False, inline_comment_prefixes="#"
+    )
+    try:
+        parser.read_string(text or text_of(manifest))
+    except configparser.Error as error:
+        raise InputError(f"{manifest}: not valid INI ({' '.join(str(error).split())})") from None
+    return {name: dict(parser[name]) for name in parser.sections()}
+
+
+def read_toml(manifest: Path) -> dict[str, Any]:
+    try:
+        return tomllib.loads(text_of(manifest))
+    except tomllib.TOMLDecodeError as error:
+        raise InputError(f"{manifest}: not valid TOML ({error})") from None
+
+
+def run_tool(
+    argv: Sequence[str],
+    manifest: Path,
+    folder: Path,
+    variables: Mapping[str, str] | None = None,
+    advice: str = "",
+) -> str:
+    """The output of a tool, whose progress and errors go to the terminal."""
+    tool, given = Path(argv[0]).name, {**os.environ, **(variables or {})}
+    try:
+        done = subprocess.run(argv, cwd=folder, env=given, stdout=subprocess.PIPE, text=True)
+    except FileNotFoundError:
+        raise ResourceError(f"{manifest} needs {tool}: apt-get install {tool}") from None
+    if done.returncode:
+        raise InputError(f"{manifest}: {tool} could not install it, as it says above{advice}")
+    return done.stdout

@@ -1,0 +1,66 @@
+"""Runs functions that parse a project's code in a Python that knows the project's syntax."""
+
+import functools
+import inspect
+import json
+import re
+import sys
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from importlib import import_module
+from typing import Any, TypeVar, cast
+
+from haloforge.errors import InfraError
+from haloforge.verify.limits import compile_limits
+from haloforge.verify.splicing.splice import NoFunctionError
+from haloforge.verify.toolchains import PYTHON
+from haloforge.verify.workplaces import Workplace
+
+_T = TypeVar("_T")
+_SECONDS, _OUTPUT_KB = 600, 2**19  # enough to outline the largest project
+_SCRIPT = """
+import importlib, json, os, sys
+sys.path[:] = [os.getcwd(), *(path for path in sys.path if "packages" not in path)]
+from haloforge.verify.splicing.splice import NoFunctionError
+module, name, arguments = json.load(sys.stdin)
+try:
+    print(json.dumps([getattr(importlib.import_module(module), name)(*arguments), None]))
+except NoFunctionError as error:
+    print(json.dumps([None, str(error)]))
+"""
+
+
+@dataclass(frozen=True)
+class Parser:
+    """Calls a function in this process, or in a sandbox if that has a newer Python."""
+
+    place: Workplace
+
+    def __call__(self, function: Callable[..., _T], *arguments: Any) -> _T:
+        """The arguments and the result must be JSON values, and the function's module may depend
+        only on the standard library. Raises NoFunctionError if it does, and InfraError."""
+        sandbox = self.place.sandbox
+        if sandbox.places.python_version() <= sys.version_info[:2]:
+            return function(*arguments)
+        files = _sources(function.__module__) | _sources(NoFunctionError.__module__)
+        request = json.dumps([function.__module__, function.__name__, arguments]).encode()
+        limits = compile_limits(self.place.settings)
+        limits = replace(limits, wall_s=_SECONDS, cpu_s=_SECONDS, output_kb=_OUTPUT_KB)
+        ran = sandbox.run((*PYTHON, "-c", _SCRIPT), files, request, limits)
+        if not ran.clean:
+            reason = ran.stderr.decode(errors="replace").strip().rpartition("\n")[2]
+            raise InfraError(f"the project's Python failed to parse its code: {reason}")
+        result, refusal = json.loads(ran.stdout)
+        if refusal:
+            raise NoFunctionError(refusal)
+        return cast(_T, result)
+
+
+@functools.cache
+def _sources(module: str) -> dict[str, bytes]:
+    """The files of a module of this package, and of those that it imports."""
+    text = inspect.getsource(import_module(module))
+    files = {"haloforge/__init__.py": b"", f"{module.replace('.', '/')}.py": text.encode()}
+    for imported in re.findall(r"(?m)^from (haloforge\.[\w.]+) import", text):
+        files |= _sources(imported)
+    return files

@@ -1,0 +1,133 @@
+"""Sets pytest up in a sandbox as it would be in the project's virtual environment.
+
+It is sent as text, so it can import only the standard library and what the project has.
+"""
+
+import os
+import re
+import site
+import sys
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from importlib import import_module
+from pathlib import Path
+from typing import Any
+
+BY_POSITION = "--name-cases-by-position"
+CASES = "haloforge-cases"
+_POSITIONS = re.compile(r"(.*::[^\[]*)@(\d+(?:,\d+)*)")
+
+
+class Cases:
+    """A plugin that selects the cases of a parametrised test by position, as in `a.py::test@0,3`.
+    Their ids may hold a date or an address, and so differ between runs."""
+
+    def __init__(self, arguments: Sequence[str]) -> None:
+        self.__name__ = CASES
+        self._renames = BY_POSITION in arguments
+        self._wanted: dict[str, set[int]] = {}
+        self._positions: dict[str, tuple[str, int]] = {}
+        self._counts: Counter[str] = Counter()
+        self.arguments = []
+        for word in arguments:
+            if given := _POSITIONS.fullmatch(word):
+                self.arguments += [] if given[1] in self._wanted else [given[1]]
+                self._wanted.setdefault(given[1], set()).update(map(int, given[2].split(",")))
+            elif word != BY_POSITION:
+                self.arguments.append(word)
+
+    def name_of(self, nodeid: str) -> str:
+        is_renamed = self._renames and nodeid in self._positions
+        return "{}@{}".format(*self._positions[nodeid]) if is_renamed else nodeid
+
+    def pytest_itemcollected(self, item: Any) -> None:
+        path, _, name = item.nodeid.partition("::")
+        if hasattr(item, "callspec") and item.nodeid not in self._positions:
+            test = f"{path}::{name.partition('[')[0]}"
+            self._positions[item.nodeid] = test, self._counts[test]
+            self._counts[test] += 1
+
+    def pytest_collection_modifyitems(self, items: list[Any]) -> None:
+        for test, wanted in self._wanted.items():
+            if items and max(wanted) >= self._counts[test]:
+                raise sys.modules["pytest"].UsageError(f"{test} has no case {max(wanted)}")
+        positions = self._positions.items()
+        others = {
+            nodeid for nodeid, (test, at) in positions if at not in self._wanted.get(test, [at])
+        }
+        items[:] = [item for item in items if item.nodeid not in others]
+
+
+class Repeatable:
+    """A plugin that fixes Hypothesis's examples, and runs each benchmark only once."""
+
+    def pytest_cmdline_main(self, config: Any) -> None:
+        given = vars(config.option)
+        for name, value in (("hypothesis_seed", "0"), ("benchmark_disable", True)):
+            if name in given:
+                given[name] = given[name] or value
+
+
+class Django:
+    """A plugin that does what `manage.py test` does, unless the project or pytest-django has."""
+
+    def pytest_sessionstart(self) -> None:
+        if not import_module("django.apps").apps.ready:
+            import_module("django").setup()
+        # A manifest exists only after `collectstatic`. Django's manual advises this for tests.
+        settings = import_module("django.conf").settings
+        static = getattr(settings, "STORAGES", {}).get("staticfiles", {})
+        manifest = Path(settings.STATIC_ROOT or "", "staticfiles.json")
+        if "Manifest" in static.get("BACKEND", "") and not manifest.exists():
+            static["BACKEND"] = "django.contrib.staticfiles.storage.StaticFilesStorage"
+
+    def pytest_runtestloop(self, session: Any) -> None:
+        utils = import_module("django.test.utils")
+        is_done = "pytest_django" in sys.modules or hasattr(utils._TestState, "saved_data")
+        if not (is_done or session.config.option.collectonly):
+            settings = import_module("django.conf").settings
+            runner = utils.get_runner(settings)(verbosity=0, interactive=False)
+            runner.setup_test_environment()
+            runner.setup_databases()
+
+
+def plugins() -> list[object]:
+    return [Repeatable(), *([Django()] if "DJANGO_SETTINGS_MODULE" in os.environ else [])]
+
+
+def options(arguments: Sequence[str]) -> list[str]:
+    """Options for every run. Any other style of traceback parses the whole file of each frame."""
+    (cache := Path(os.environ["TMPDIR"], ".pytest_cache")).mkdir(exist_ok=True)
+    caching = [] if "no:cacheprovider" in " ".join(arguments) else ["-o", f"cache_dir={cache}"]
+    return ["-q", "--tb=native", "--color=no", *caching]
+
+
+def import_roots(request: Mapping[str, Any]) -> list[str]:
+    """The project's folder, as `python -m pytest` has it, and the folders of its packages."""
+    given = os.environ.pop("PYTHONPATH", "").split(os.pathsep)
+    roots = [".", *(path for path in given if path != request["libraries"]), *request["roots"]]
+    return [*dict.fromkeys(str(Path(root).absolute()) for root in roots)]
+
+
+def activate(request: Mapping[str, Any], roots: Sequence[str]) -> None:
+    """Makes a virtual environment, so that child processes import what this one does."""
+    # Plugins would be rewritten in each run, since nothing can be cached.
+    sys.modules["_pytest.config"].Config._mark_plugins_for_rewrite = lambda *_, **__: None
+    home, python = Path(os.environ["TMPDIR"], ".python"), Path(sys.executable).resolve()
+    packages = home / "lib/python{}.{}/site-packages".format(*sys.version_info)
+    packages.mkdir(parents=True)
+    (home / "bin").mkdir()
+    (home / "pyvenv.cfg").write_text(
+        f"home = {python.parent}\ninclude-system-site-packages = false\n"
+    )
+    lines, programs = [*roots, *sys.path], {}
+    if libraries := request["libraries"]:
+        site.addsitedir(libraries)
+        lines.append(f"import site; site.addsitedir({libraries!r})")
+        programs = {path.name: path for path in Path(libraries).glob("bin/*")}
+    (packages / "project.pth").write_text("\n".join(lines))
+    for name, path in {**programs, "python": python, "python3": python}.items():
+        (home / "bin" / name).symlink_to(path)
+    sys.executable = str(home / "bin/python")
+    os.environ["PATH"] = f"{home}/bin{os.pathsep}{os.environ['PATH']}"
+    os.environ.update(request["variables"], PYTHONDONTWRITEBYTECODE="1")

@@ -1,0 +1,43 @@
+"""Finds the code for one function among the blocks of a completion."""
+
+import re
+from contextlib import suppress
+from textwrap import dedent
+
+from haloforge.errors import UNPARSED
+from haloforge.verify.blocks import answer_text, blocks
+from haloforge.verify.splicing.functions import functions_in, is_stub, parsed, short_name
+from haloforge.verify.splicing.splice import MAX_CHARACTERS
+
+_TAGS = re.compile(r"(?i)(?:py|python\d?|text|)")
+_MOST_BLOCKS = 10
+
+
+def function_in(completion: str, function: str) -> str:
+    """The code that answers for `function`: the last block that defines it, after the other blocks,
+    which may have helpers. If no block does, the first is taken as the body. A block that only
+    quotes the function's stub is passed over."""
+    text, name = answer_text(completion), short_name(function)
+    found = [block for block in blocks(text) if block.code.strip()]
+    if not found or _parses(dedent(text)):  # then the fences are inside its strings
+        return text
+    codes = [block.code for block in found if _TAGS.fullmatch(block.tag)][-_MOST_BLOCKS:]
+    codes = [code for code in codes if not _quotes_stub(dedent(code), name)] or codes
+    defining = [code for code in codes if re.search(rf"\bdef {re.escape(name)}\b", code)]
+    if not defining:
+        return codes[0] if codes else ""
+    others = [code for code in codes if code not in defining and _parses(code)]
+    return "\n".join([*others, defining[-1]]) if _parses(defining[-1]) else defining[-1]
+
+
+def _quotes_stub(code: str, name: str) -> bool:
+    code = f"{code.rstrip()} ..." if code.rstrip().endswith(":") else code
+    functions = functions_in(parsed(code)).values() if _parses(code) else ()
+    named = [each.node for each in functions if each.node.name == name]
+    return bool(named) and all(map(is_stub, named))
+
+
+def _parses(code: str) -> bool:
+    with suppress(*UNPARSED):
+        return len(code) <= MAX_CHARACTERS and bool(parsed(code).body)
+    return False

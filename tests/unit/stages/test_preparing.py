@@ -1,0 +1,69 @@
+"""How a Python project's manifests are read."""
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+from packaging.requirements import Requirement
+from packaging.specifiers import SpecifierSet
+
+from haloforge.stages.preparing import poetry
+from haloforge.stages.preparing.package import packages_in
+from haloforge.stages.preparing.requirements import for_tests, without_local
+from haloforge.stages.preparing.tox import expanded
+from tests.support.shop import write_project
+
+PROJECT = '[project]\nname = "my.app"\noptional-dependencies = {more = ["b"], docs = ["x"]}\n'
+TOX = """[tox]
+envlist = py3{10-12}-{old, new}, docs
+[base]
+deps = a
+[testenv]
+deps =
+    {[base]deps}
+    old: b  # a comment
+    new,py310: x
+    !py311: x
+"""
+VERSIONS = st.tuples(*[st.integers(0, 2)] * 3)
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {
+            "pyproject.toml": f'{PROJECT}[dependency-groups]\nc = ["My-App[more]"]\ndev = ["x"]\n'
+            'tests = ["a", {include-group = "c"}]'
+        },
+        {"pyproject.toml": '[tool.poetry.dev-dependencies]\na = "*"\nb = {version = "*"}'},
+        {"pyproject.toml": '[tool.hatch.envs.hatch-test]\nextra-dependencies = ["a", "b"]'},
+        {"pyproject.toml": PROJECT, "requirements-dev.txt": "\ufeffa\r\n-e .[more]  # itself\r\n"},
+        {"setup.cfg": "[options.extras_require]\ntesting =\n  a\n  b"},
+        {"setup.py": "setup(name=NAME, tests_require=['a', 'b'])"},
+        {"tox.ini": TOX},
+        {"Pipfile": '[dev-packages]\na = "*"\nb = "*"'},
+        {"requirements/test.txt": "a\n-r base.txt", "requirements/base.txt": "b\n-r test.txt"},
+    ],
+)
+def test_the_dependencies_of_tests(files, tmp_path):
+    packages = packages_in(write_project(tmp_path, files))
+    lines = for_tests(packages[0], (3, 11)).requirements(packages[0])
+    assert sorted(without_local(lines, packages)) == ["a", "b"]
+
+
+@given(VERSIONS, VERSIONS)
+def test_a_caret_keeps_the_first_number_that_is_not_zero_and_a_tilde_two(least, version):
+    first = next((at for at, part in enumerate(least) if part), 2)
+    for operator, kept in (("^", first + 1), ("~", 2)):
+        allowed = SpecifierSet(poetry.specifier(operator + ".".join(map(str, least))))
+        expected = version >= least and version[:kept] == least[:kept]
+        assert (".".join(map(str, version)) in allowed) == expected
+
+
+def test_poetry_s_conditions():
+    [line] = poetry.requirements({"a": {"version": "1.*", "extras": ["b"], "python": "<3.11"}})
+    assert Requirement(line) == Requirement("a[b]==1.*; python_version < '3.11'")
+
+
+@given(st.text("ab1-,{} \n", max_size=20))
+def test_any_list_of_tox_environments_is_expanded(text):
+    assert not any({*name} & {*"{}, \n"} for name in expanded(text))
