@@ -1,7 +1,8 @@
 """Ray workers that start quickly, as forks of a process that has imported the libraries.
 
 Imports are most of what a tiny training costs. Libraries read variables when they are imported, so
-there is a server for each set of these, which the first worker that needs it starts.
+there is a server for each set of these, which the first worker that needs it starts. Ray's differ
+for each node and job, so Ray is imported by a second server, which is a fork of the first.
 """
 
 import os

@@ -16,31 +16,29 @@ from pathlib import Path
 
 LIBRARIES = (
     *("torch", "pandas", "pyarrow.dataset", "peft", "deepspeed", "fastapi", "aiohttp"),
-    *("ray.data", "ray.train.torch", "transformers.models.auto.tokenization_auto"),
+    "transformers.models.auto.tokenization_auto",
     "transformers.models.llama.modeling_llama",
 )
-_REQUEST_BYTES, _IDLE_S = 1 << 20, 300
+_REQUEST_BYTES = 1 << 20
 
 
-def serve(path):
+def serve(path, modules, idle_s, listening):
     """Returns in each fork, with the connection to its client."""
     Path(path).unlink(missing_ok=True)
     with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as listener:
         listener.bind(path)
         listener.listen()
-        if os.fork():  # the server outlives the Ray whose worker has started it
-            os._exit(0)
-        os.setsid()
+        listening()
         os.chdir("/")
         os.environ.update(OMP_NUM_THREADS="1", DS_ACCELERATOR="cpu")
         gc.disable()
-        for module in LIBRARIES:
+        for module in modules:
             import_module(module)
         gc.freeze()
         gc.enable()
         signal.signal(signal.SIGCHLD, signal.SIG_IGN)  # so that forks leave no zombies
         used = time.monotonic()
-        while Path(path).exists() and time.monotonic() < used + _IDLE_S:
+        while Path(path).exists() and time.monotonic() < used + idle_s:
             if not select.select([listener], [], [], 1)[0]:
                 continue
             used = time.monotonic()
@@ -50,6 +48,13 @@ def serve(path):
                 return connection
             connection.close()
     os._exit(0)
+
+
+def detach():
+    """The server outlives the Ray whose worker has started it."""
+    if os.fork():
+        os._exit(0)
+    os.setsid()
 
 
 def end_with(connection):
@@ -72,7 +77,10 @@ def run_for(connection):
     os.environ.clear()
     os.environ.update(environment)
     tempfile.tempdir = None
-    sys.modules["ray"]._config.initialize("")  # reads the environment again, with the job's id
+    if sys.argv[0] == "serve":
+        assert "ray" not in sys.modules
+        run_for(serve(sys.argv[1], ("ray.data", "ray.train.torch"), 90, connection.close))
+        return
     # Equal random states would hide a missing seed.
     sys.modules["numpy"].random.seed()
     sys.modules["torch"].seed()
@@ -81,4 +89,4 @@ def run_for(connection):
 
 
 if __name__ == "__main__":
-    run_for(serve(sys.argv[1]))
+    run_for(serve(sys.argv[1], LIBRARIES, 900, detach))

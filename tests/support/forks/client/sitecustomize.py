@@ -4,40 +4,47 @@ import gc
 import os
 import sys
 
-READ_AT_IMPORT = ("HF_", "HOME", "XDG_CACHE_HOME", "RAY_", "TRANSFORMERS_", "TQDM_")
-READ_LATER = ("_ID", "_PID", "_ADDRESS", "_TOKEN", "_TOKEN_PATH", "_TMPDIR", "_ENV_VAR", "_PORT")
+READ_AT_IMPORT = ("HF_", "HOME", "XDG_CACHE_HOME", "TRANSFORMERS_", "TQDM_")
 
 
-def connected(folder):
+def connected(prefixes, start):
+    """A connection to the server for the variables with these prefixes."""
     import fcntl
     import socket
     import zlib
 
-    names = (n for n in os.environ if n.startswith(READ_AT_IMPORT) and not n.endswith(READ_LATER))
-    settings = sys.prefix, [(name, os.environ[name]) for name in sorted(names)]
-    path = f"{folder}/{zlib.crc32(repr(settings).encode())}.socket"
+    variables = sorted(each for each in os.environ.items() if each[0].startswith(prefixes))
+    path = (
+        f"{os.environ['FORK_FOLDER']}/{zlib.crc32(repr([sys.prefix, variables]).encode())}.socket"
+    )
     connection = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
-    with open(f"{path}.log", "a") as log:
-        fcntl.flock(lock := os.open(log.name, os.O_RDONLY), fcntl.LOCK_EX)
+    with open(f"{path}.lock", "a") as lock, open(f"{path}.log", "a+") as log:
+        fcntl.flock(lock, fcntl.LOCK_EX)
         if connection.connect_ex(path):
-            import subprocess
-
-            print(settings, file=log, flush=True)
-            command = [sys.executable, f"{os.path.dirname(__file__)}/../server.py", path]
-            subprocess.run(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, check=True)
+            start(path, log)
             connection.connect(path)
-        os.close(lock)
     return connection
 
 
-def hand_over(connection):
+def start_libraries(path, log):
+    import subprocess
+
+    command = [sys.executable, f"{os.path.dirname(__file__)}/../server.py", path]
+    subprocess.run(command, stdin=log, stdout=log, stderr=log, check=True)
+
+
+def start_ray(path, log):
+    ask(connected(READ_AT_IMPORT, start_libraries), ["serve", path], [log.fileno()] * 3)
+
+
+def ask(connection, words, streams):
+    """Returns when the fork has ended, or has begun to serve."""
     import json
     import socket
 
-    request = [os.getpid(), sys.argv, sys.path, os.getcwd(), dict(os.environ)]
-    socket.send_fds(connection, [json.dumps(request).encode()], [0, 1, 2])
-    connection.recv(1)  # until the fork has ended
-    os._exit(0)
+    request = [os.getpid(), words, sys.path, os.getcwd(), dict(os.environ)]
+    socket.send_fds(connection, [json.dumps(request).encode()], streams)
+    connection.recv(1)
 
 
 def skip_setup():
@@ -53,7 +60,8 @@ def skip_setup():
 
 
 gc.set_threshold(50_000)  # as in conftest.py, for the commands that tests start
-if sys.argv[0].endswith("/workers/setup_worker.py") and "FORK_FOLDER" in os.environ:
+if "FORK_FOLDER" in os.environ and "".join(sys.argv[:2]).count("/workers/") == 2:
     skip_setup()
-if sys.argv[0].endswith("/workers/default_worker.py") and "FORK_FOLDER" in os.environ:
-    hand_over(connected(os.environ["FORK_FOLDER"]))
+if "FORK_FOLDER" in os.environ and sys.argv[0].endswith("/workers/default_worker.py"):
+    ask(connected((*READ_AT_IMPORT, "RAY_"), start_ray), sys.argv, [0, 1, 2])
+    os._exit(0)
