@@ -54,9 +54,9 @@ def forks():
 
 @pytest.fixture(scope="module", autouse=True)
 def quick_workers(request):
-    """Ray's workers are forks, unless the file has the mark `fresh_workers`."""
+    """In integration tests Ray's workers are forks, unless the file has the mark `fresh_workers`."""
     marked = request.node.get_closest_marker
-    is_forked = {"e2e", "integration"} & {*request.path.parts} and not marked("fresh_workers")
+    is_forked = "integration" in request.path.parts and not marked("fresh_workers")
     with pytest.MonkeyPatch.context() as patch:
         # Ray Train would wait two seconds at each change of its state.
         patch.setenv("RAY_TRAIN_HEALTH_CHECK_INTERVAL_S", "0.3")

@@ -24,7 +24,7 @@ from tests.support.processes import closed_port, family, living, names, wait_unt
 from tests.support.servers.browsers import chromium, opened
 from tests.support.servers.viewing import viewing
 
-pytestmark = [pytest.mark.ray, pytest.mark.compiler, pytest.mark.fresh_workers]
+pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 
 
 class Ended(NamedTuple):
