@@ -54,7 +54,7 @@ def forks():
 
 @pytest.fixture(scope="module", autouse=True)
 def quick_workers(request):
-    """In integration tests Ray's workers are forks, unless the file has the mark `fresh_workers`."""
+    """Ray's workers are forks in integration tests without the mark `fresh_workers`."""
     marked = request.node.get_closest_marker
     is_forked = "integration" in request.path.parts and not marked("fresh_workers")
     with pytest.MonkeyPatch.context() as patch:
