@@ -91,15 +91,22 @@ def check(verifier: Verifier, problem: Problem, wrong: Sequence[str]) -> Reason 
     project, settings = verifier.project(problem), verifier.settings
     [reference] = problem.reference.values()
     allowed_s = (problem.limits.wall_s or settings.run_wall_s + settings.compile_wall_s) / _SLOWER
-    first = project.judge(reference)
-    if first.outcome is Outcome.TIMEOUT or first.run_ms > 1000 * allowed_s:
+
+    def within(seconds: float) -> Project:
+        limits = problem.limits.model_copy(update={"wall_s": seconds})
+        command = [*problem.test_command, python.STOP_AT_FAILURE]
+        return verifier.project(
+            problem.model_copy(update={"limits": limits, "test_command": command})
+        )
+
+    # Unlike a measured time, the sandbox's deadline does not depend on how busy the machine is.
+    first = within(allowed_s).judge(reference)
+    if first.outcome is Outcome.TIMEOUT:
         return Reason.TOO_SLOW
     if first.outcome is not Outcome.PASSED:
         return Reason.FLAKY
     # A wrong body often makes a test wait forever.
-    limits = Limits(wall_s=allowed_s + _SLOWER * first.run_ms / 1000)
-    command = [*problem.test_command, python.STOP_AT_FAILURE]
-    hasty = verifier.project(problem.model_copy(update={"limits": limits, "test_command": command}))
+    hasty = within(allowed_s + _SLOWER * first.run_ms / 1000)
     if any(hasty.judge(body).outcome is Outcome.PASSED for body in wrong):
         return Reason.WEAK_TESTS
     return None if project.judge(reference).outcome is Outcome.PASSED else Reason.FLAKY
