@@ -317,8 +317,9 @@ class Box:
         near = max_rss >= NEAR_LIMIT * limit
         out_of_memory |= bool(code) and (near or bool(OUT_OF_MEMORY.search(stderr)))
         cpu_ms = status.get("cpu_ms", 0.0)
-        # The kernel's limit and the reported usage are measured by slightly different clocks.
-        by_kernel = code == -signal.SIGKILL and cpu_ms >= 900 * kernel_cpu_s(self.limits)
+        # The kernel's limit and the reported usage have different clocks, which drift under load.
+        allowed_s = min(self.limits.cpu_s, 0.9 * kernel_cpu_s(self.limits))
+        by_kernel = code == -signal.SIGKILL and cpu_ms >= 1000 * allowed_s
         ended = code == -signal.SIGKILL or b"Killed signal terminated" in stderr  # as GCC says
         if ended and not (by_kernel or out_of_memory) and oom_kills() != self._oom_kills:
             raise InfraError("this machine ran out of memory, so the kernel ended a program")
