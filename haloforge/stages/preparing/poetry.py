@@ -4,6 +4,8 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from packaging.version import Version
+
 from haloforge.stages.preparing.tools import table
 
 _CLAUSE = re.compile(r"(\^|~=?|[<>=!]=?)?\s*v?(\d[\w.*+!-]*)")
@@ -11,9 +13,12 @@ Tables = Mapping[str, Any]
 
 
 def specifier(constraint: str) -> str:
-    """A constraint in the syntax of PEP 440. That has no alternatives, so the last one is taken."""
+    """A constraint in the syntax of PEP 440. That has no alternatives, so they become one range."""
+    if "|" in constraint:
+        ranges = [_CLAUSE.findall(specifier(each)) for each in re.split(r"\|+", constraint)]
+        return ",".join([*_bound(ranges, ">"), *_bound(ranges, "<")])
     clauses = []
-    for operator, version in _CLAUSE.findall(constraint.rpartition("|")[2]):
+    for operator, version in _CLAUSE.findall(constraint):
         if operator in ("^", "~"):
             parts = [*map(int, re.findall(r"\d+", re.split(r"[^\d.]", version)[0]))]
             first = next((at for at, part in enumerate(parts) if part), len(parts))
@@ -22,6 +27,22 @@ def specifier(constraint: str) -> str:
         else:
             clauses.append(("==" if operator in ("", "=") else operator) + version)
     return ",".join(clauses)
+
+
+def _bound(ranges: list[list[tuple[str, str]]], side: str) -> list[str]:
+    """The widest lower (`>`) or upper (`<`) bound of some ranges, unless one has none."""
+    bounds = []
+    for clauses in ranges:
+        found = [
+            (Version(version.removesuffix(".*")), operator.replace("==", f"{side}="))
+            for operator, version in clauses
+            if side in operator or (operator == "==" and (side == ">" or "*" not in version))
+        ]
+        if not found:
+            return []
+        bounds += found
+    version, operator = min(bounds) if side == ">" else max(bounds)
+    return [f"{operator}{version}"]
 
 
 def requirements(dependencies: Tables, optional: bool = False) -> list[str]:

@@ -33,6 +33,8 @@ from haloforge.verify.trees import Tree, file_text, packed
 from haloforge.verify.workplaces import Workplace
 
 OPEN_FILES = 256
+THREADS = 256
+"""The limit for tests that cannot start processes. Tests of locks often use a hundred threads."""
 FORGED = "the tests were reported as passed, but they did not reach their end"
 SKIPS = "the project turns off some of its tests"
 """The start of the diagnostics of a pass that left tests out."""
@@ -228,6 +230,7 @@ class Project:
         settings, own = self._place.settings, self._problem.limits
         limits, granted = run_limits(settings, own), self._problem.permissions
         starts = self._runner.starts_processes or "processes" in granted
+        threads = self._runner.least_threads if starts else THREADS
         build_s = settings.compile_wall_s * self._runner.compilations
         tests = (n for n in tree if _TEST_SOURCE.search(n) and isinstance(tree[n], bytes))
         memory_mb = max(limits.memory_mb, settings.compile_memory_mb if starts else 0)
@@ -242,7 +245,7 @@ class Project:
             open_files=OPEN_FILES,
             writes=True,
             spare_addresses_mb=self._runner.spare_addresses_mb,
-            processes=own.processes or max(limits.processes, self._runner.least_threads),
+            processes=own.processes or max(limits.processes, threads),
             loopback="loopback" in granted,
             shared_memory="shared_memory" in granted,
             only_fixed=tuple(tests) if "writable_tree" in granted else None,

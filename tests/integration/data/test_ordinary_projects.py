@@ -99,3 +99,25 @@ def test_every_test_and_file_that_is_left_out_is_counted(tmp_path):
     summary, _ = mined_from(write_project(tmp_path / "p", shapes() | files))
     assert summary.tests_left_out == {"skipped": 1, "failing": 1, "missing library": 1}
     assert summary.files_left_out == {"may be secret": [".env"], "does not parse": ["old.py"]}
+
+
+INDIRECT = {
+    "child": "assert subprocess.check_output([sys.executable, 'shapes.py']).strip() == b'25'",
+    "fork": "child = multiprocessing.Process(target=lambda: os._exit(area(5)))\n"
+    "    child.start(), child.join()\n    assert child.exitcode == 25",
+    "threads": "barrier = threading.Barrier(101)\n"
+    "    for _ in range(100): threading.Thread(target=barrier.wait, daemon=True).start()\n"
+    "    barrier.wait()\n    assert area(5) == 25",
+    "cache": "assert area(4) == 16 and type(area(4)) is int",
+}
+
+
+@pytest.mark.parametrize("name", INDIRECT)
+def test_a_test_that_reaches_the_function_indirectly_is_chosen(name, tmp_path):
+    source = f"import functools\n@functools.cache\n{AREA.strip()}\n"
+    source += "if __name__ == '__main__': print(area(5))"
+    tests = "import multiprocessing, os, subprocess, sys, threading\nfrom shapes import area\n"
+    tests += "def test_a():\n    assert (area(3), area(4)) == (9, 16)\n"
+    tests += f"def test_b():\n    {INDIRECT[name]}\n"
+    problem = area_problem(write_project(tmp_path / "p", {"shapes.py": source, "test_a.py": tests}))
+    assert "test_a.py::test_b" in problem.test_command

@@ -8,6 +8,7 @@ from packaging.specifiers import SpecifierSet
 
 from haloforge.stages.preparing import poetry
 from haloforge.stages.preparing.package import packages_in
+from haloforge.stages.preparing.poetry import specifier
 from haloforge.stages.preparing.requirements import for_tests, without_local
 from haloforge.stages.preparing.tox import expanded
 from tests.support.shop import write_project
@@ -67,3 +68,8 @@ def test_poetry_s_conditions():
 @given(st.text("ab1-,{} \n", max_size=20))
 def test_any_list_of_tox_environments_is_expanded(text):
     assert not any({*name} & {*"{}, \n"} for name in expanded(text))
+
+
+def test_alternatives_in_poetry_allow_the_versions_of_each():
+    assert specifier("^2.2 || 3.1.4 || ~4.1") == ">=2.2,<4.2"
+    assert specifier(">=3 || ^1.10") == ">=1.10"

@@ -4,6 +4,8 @@ It runs in the sandbox, so it can import only the standard library and pytest. L
 for a function's first steps in each test, which keeps long loops cheap.
 """
 
+import functools
+import gc
 import inspect
 import json
 import os
@@ -25,6 +27,7 @@ _LAZY = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 _CONTAINERS, _SCALARS = (list, tuple, set, dict), (bool, int, float, str, bytes, type(None))
 _WATCHED_CALLS, _WATCHED_LINES, _LONGEST, _LONGEST_CALL = 5, 5000, 200, 100
 _SHARED_SETUP = 12  # a shared fixture may take as long as this many tests
+_CHILD_STEPS = 2**19  # about the time that Python needs to start
 
 
 def _is_plain(value: Any, depth: int = 0) -> bool:
@@ -66,6 +69,22 @@ class Tracer:
         self.of_fixtures: dict[str, dict[tuple[str, int], Use]] = {}
         self.frames: dict[int, list[Any]] = {}
         self.steps, self.began = 0, 0.0
+        self.caches: list[Any] = []
+        home = Path(sys.executable).parents[1]  # the sandbox's own virtual environment
+        self.children = (home / "branches").open("a+b", buffering=0)
+        if self.request["calls"]:
+            code = f"{self.request['children']}\ntrace({self.root!r}, {str(self.children.name)!r})"
+            [packages] = home.glob("lib/*/site-packages")
+            (packages / "trace.pth").write_text(f"import sys; exec({code!a}, {{}})\n")
+            os.register_at_fork(after_in_child=lambda: exec(code, {}))
+
+    def add_children(self) -> None:
+        """Counts what child processes have run since the last call."""
+        lines = self.children.read().decode().splitlines()
+        self.steps += _CHILD_STEPS * bool(lines)
+        for first, branch, name in (line.split(" ", 2) for line in lines):
+            if path := self.paths.get(_normalised(name)):
+                self.uses.setdefault((path, int(first)), Use()).branches.add(int(branch))
 
     def start(self) -> None:
         if self.request["calls"]:
@@ -111,6 +130,12 @@ class Tracer:
         sys.settrace(None)
         wanted = set(self.request["tests"])
         items[:] = [item for item in items if self._name(item) in wanted]
+        for each in gc.get_objects() if self.request["calls"] else ():
+            if type(each) is functools._lru_cache_wrapper:
+                code = getattr(each.__wrapped__, "__code__", None)
+                # A cached function without arguments is usually a singleton that tests rely on.
+                if code and code.co_argcount and code.co_filename in self.paths:
+                    self.caches.append(each)
 
     def _name(self, item: Any) -> Any:
         return item.config.pluginmanager.get_plugin(self.request["cases"]).name_of(item.nodeid)
@@ -132,7 +157,10 @@ class Tracer:
     def pytest_runtest_protocol(self, item: Any) -> Iterator[None]:
         self.uses, self.steps, self.began = {}, 0, _now()
         random.seed(0)
+        for cache in self.caches:  # a hit would hide that the test depends on the function
+            cache.cache_clear()
         yield
+        self.add_children()
         shared = [self.of_fixtures.get(name, {}) for name in getattr(item, "fixturenames", ())]
         uses = [pair for each in (self.uses, *shared) for pair in each.copy().items()]
         trace = {

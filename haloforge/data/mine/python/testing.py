@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from haloforge.data.mine.found import Trace
-from haloforge.data.mine.python import plugin
+from haloforge.data.mine.python import children, plugin
 from haloforge.schema import Outcome
 from haloforge.verify.judges.judgement import failure
 from haloforge.verify.project.judge import Run
@@ -58,6 +58,7 @@ def trace(
                 "cases": CASES,
                 "fd": REPORT_FD,
                 "calls": with_calls,
+                "children": inspect.getsource(children),
             }
         )
         files = {f"{_PLUGIN}.py": inspect.getsource(plugin), plugin.REQUEST: request}
