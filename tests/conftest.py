@@ -12,7 +12,6 @@ from haloforge.store.layout import IDENTITY
 from haloforge.store.remote import run_folder
 from haloforge.store.run import write_atomic
 from tests.support.builders.tiny import RIGHT_ANSWER, make_scripted_model, make_tiny_model
-from tests.support.forks import fork_server
 from tests.support.isolation import isolated
 from tests.support.servers.object_storage import BUCKET, environment, s3_server
 from tests.support.stored_run import RUN
@@ -43,26 +42,6 @@ def pytest_sessionfinish(session):
 @pytest.fixture(scope="session", autouse=True)
 def isolation():
     with isolated():
-        yield
-
-
-@pytest.fixture(scope="session")
-def forks():
-    with fork_server() as variables:
-        yield variables
-
-
-@pytest.fixture(scope="module", autouse=True)
-def quick_workers(request):
-    """Ray's workers are forks in integration tests without the mark `fresh_workers`."""
-    marked = request.node.get_closest_marker
-    is_forked = "integration" in request.path.parts and not marked("fresh_workers")
-    with pytest.MonkeyPatch.context() as patch:
-        # Ray Train would wait two seconds at each change of its state.
-        patch.setenv("RAY_TRAIN_HEALTH_CHECK_INTERVAL_S", "0.3")
-        if marked("ray") and is_forked:
-            for name, value in request.getfixturevalue("forks").items():
-                patch.setenv(name, value)
         yield
 
 

@@ -9,6 +9,7 @@ import pytest
 
 from haloforge.cli import main as command
 from tests.support import boxes
+from tests.support.forks import fork_server
 from tests.support.servers.local_cluster import local_cluster
 
 
@@ -98,3 +99,22 @@ def here(capsys):
         return done
 
     return run
+
+
+@pytest.fixture(scope="session")
+def forks():
+    with fork_server() as variables:
+        yield variables
+
+
+@pytest.fixture(scope="module", autouse=True)
+def quick_workers(request):
+    """Ray's workers are forks in tests without the mark `fresh_workers`."""
+    marked = request.node.get_closest_marker
+    with pytest.MonkeyPatch.context() as patch:
+        # Ray Train would wait two seconds at each change of its state.
+        patch.setenv("RAY_TRAIN_HEALTH_CHECK_INTERVAL_S", "0.3")
+        if marked("ray") and not marked("fresh_workers"):
+            for name, value in request.getfixturevalue("forks").items():
+                patch.setenv(name, value)
+        yield

@@ -13,6 +13,7 @@ import threading
 import time
 from importlib import import_module
 from pathlib import Path
+from unittest.mock import patch
 
 LIBRARIES = (
     *("torch", "pandas", "pyarrow.dataset", "peft", "deepspeed", "fastapi", "aiohttp"),
@@ -33,7 +34,7 @@ def serve(path, modules, idle_s, listening):
         os.environ.update(OMP_NUM_THREADS="1", DS_ACCELERATOR="cpu")
         gc.disable()
         for module in modules:
-            import_module(module)
+            import_unseeded(module)
         gc.freeze()
         gc.enable()
         signal.signal(signal.SIGCHLD, signal.SIG_IGN)  # so that forks leave no zombies
@@ -48,6 +49,15 @@ def serve(path, modules, idle_s, listening):
                 return connection
             connection.close()
     os._exit(0)
+
+
+def import_unseeded(module):
+    """Defining an actor would seed Ray's native generator, so that all forks made the same ids."""
+    if not module.startswith("ray"):
+        return import_module(module)
+    kind = import_module("ray").ActorClassID
+    with patch("ray.actor.ActorClassID", from_random=lambda: kind(os.urandom(kind.size()))):
+        return import_module(module)
 
 
 def detach():
