@@ -12,6 +12,8 @@ from haloforge.model.policy import Policy
 
 _LICENCES = ("LICENSE*", "LICENCE*", "NOTICE*")
 _LIBRARY = re.compile(r"(?m)^library_name: .*$")
+_LOCAL_BASE = re.compile(r"(?m)^(?:base_model: ['\"]?|- ['\"]?base_model:\w+:)[/~.].*\n")
+"""PEFT names the folder of a local base in a card's metadata."""
 _MEASURED = "These results are those of the model before it was exported."
 
 
@@ -22,6 +24,7 @@ def export_card(policy: Policy, library: str, use: str) -> str:
     if card and card.is_file():
         correct_card(card.parent)
         text = card.read_text().partition("\n## Use\n")[0]
+        text = _LOCAL_BASE.sub("", text)
         text = _LIBRARY.sub(f"library_name: {library}", text, count=1)
         text = text.replace("\nA LoRA adapter on\n", "\nA LoRA adapter, merged into\n")
         text = text.replace(" All settings and versions are in `haloforge.json`.", "")

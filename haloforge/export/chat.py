@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from haloforge.model.policy import Policy
+from haloforge.model.tokenizer import with_fixed_options
 from haloforge.tasks.chat import end_of_turn_ids, trained_end_id
 
 _WITH_SYSTEM = (
@@ -24,9 +25,11 @@ class Chat:
     stop_ids: list[int]
 
     @classmethod
-    def of(cls, policy: Policy) -> "Chat":
+    def of(cls, policy: Policy, fixes_options: bool = False) -> "Chat":
         tokenizer = policy.base.tokenizer()
         stop_ids = [*dict.fromkeys([trained_end_id(tokenizer), *end_of_turn_ids(tokenizer)])]
+        if fixes_options:
+            tokenizer.chat_template = with_fixed_options(tokenizer.chat_template)
         if policy.system is not None:
             literal = json.dumps(policy.system, ensure_ascii=False)
             default = _WITH_SYSTEM.replace("SYSTEM", literal)

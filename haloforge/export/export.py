@@ -41,7 +41,8 @@ def export_gguf(
     policy.require_unquantised()
     if quantization not in QUANTIZATIONS:
         llama_cpp.check_quantization(quantization)
-    chat, licence, beside = Chat.of(policy), licence_text(policy), companions(output)
+    chat = Chat.of(policy, fixes_options=True)
+    licence, beside = licence_text(policy), companions(output)
     use = f"    llama-server --model {output.name}\n"
     texts = {beside["LICENSE"]: licence} if licence else {}
     if for_ollama:

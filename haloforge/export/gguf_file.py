@@ -1,5 +1,6 @@
 """Writes a model of the Llama or Qwen architecture as a GGUF file, one tensor at a time."""
 
+import json
 from collections.abc import Callable
 from contextlib import closing
 from pathlib import Path
@@ -42,6 +43,7 @@ class GgufFile:
             writer.add_base_model_repo_url(0, f"https://huggingface.co/{base.public_id}")
         self._rope_factors = _write_shape(writer, config)
         write_vocabulary(writer, chat, config.vocab_size)
+        _write_defaults(writer, config, chat, base.path)
         self._names(base.path)
 
     def write(
@@ -160,3 +162,20 @@ def _encoded(name: str, tensor: torch.Tensor, kind: Kind) -> "np.ndarray[Any, An
             raise InputError(f"the tensor {name} has values that {kind.name} cannot hold")
         encoded[start : start + step] = gguf.quantize(chunk.numpy(), kind).view(np.uint8)
     return encoded
+
+
+def _write_defaults(writer: gguf.GGUFWriter, config: Any, chat: Chat, folder: Path) -> None:
+    """The base's sampling settings, and a BOS token that only its configuration names."""
+    path = folder / "generation_config.json"
+    given = json.loads(path.read_text()) if path.is_file() else {}
+    adders: dict[str, Callable[[Any], None]] = {
+        "temperature": writer.add_sampling_temp,
+        "top_k": writer.add_sampling_top_k,
+        "top_p": writer.add_sampling_top_p,
+        "min_p": writer.add_sampling_min_p,
+    }
+    for name, add in adders.items():
+        if given.get(name) is not None:
+            add(given[name])
+    if chat.tokenizer.bos_token_id is None and config.bos_token_id in range(config.vocab_size):
+        writer.add_bos_token_id(config.bos_token_id)

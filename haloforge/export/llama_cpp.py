@@ -63,5 +63,7 @@ def _run(name: str, command: Sequence[str], given: str = "") -> str:
     if done.returncode:
         lines = done.stderr.strip().splitlines() or [f"exit status {done.returncode}"]
         errors = [line for line in lines if re.search("(?i)error|fail", line)]
+        if "Traceback (most" in done.stderr:  # its earlier lines are source code
+            errors = errors[-1:]
         raise ResourceError(f"{name} failed: {(errors or lines[-1:])[0].strip():.300}")
     return done.stdout

@@ -24,6 +24,11 @@ _TEMPLATE = """\
 {{- end }}
 {{- end }}
 {{- if eq $last "user" }}{{ ASKING }}{{ end }}"""
+# Ollama offers insertion and thinking only if it finds these variables, and the tags in plain text.
+_INSERTING = "<|fim_prefix|>{{ .Prompt }}<|fim_suffix|>{{ .Suffix }}<|fim_middle|>"
+_THINKING = """\
+{{- if and (eq $last "user") .IsThinkSet (not .Think) }}{{ NOT_THINKING }}{{ end }}
+{{- range .Messages }}{{ if false }}<think>{{ .Thinking }}</think>{{ end }}{{ end }}"""
 
 
 def modelfile(chat: Chat, gguf_name: str, licence: str, warn: Callable[[str], None]) -> str:
@@ -70,8 +75,24 @@ def _go_template(chat: Chat, warn: Callable[[str], None]) -> str:
         "BEFORE_ANSWER": several[1],
         "AFTER_ANSWER": several[2],
         "ASKING": one[1],
+        "NOT_THINKING": _empty_thought(chat),
     }
+    template = _TEMPLATE + (_THINKING if texts["NOT_THINKING"] else "")
+    if "<|fim_middle|>" in chat.tokenizer.get_added_vocab():
+        template = "{{- if .Suffix }}" + _INSERTING + "{{ else }}" + template + "{{ end }}"
     # A JSON string is a Go string too, so no text can become part of the template's code.
     return re.sub(
-        "|".join(texts), lambda name: json.dumps(texts[name[0]], ensure_ascii=False), _TEMPLATE
+        "|".join(texts), lambda name: json.dumps(texts[name[0]], ensure_ascii=False), template
     )
+
+
+def _empty_thought(chat: Chat) -> str:
+    """What `enable_thinking=false` adds to a prompt, unless training has fixed that option."""
+    turns = [{"role": "user", "content": _MARKER}]
+    usual, without = (
+        chat.tokenizer.apply_chat_template(
+            turns, tokenize=False, add_generation_prompt=True, **given
+        )
+        for given in ({}, {"enable_thinking": False})
+    )
+    return str(without[len(usual) :]) if without.startswith(usual) and "</think>" in without else ""

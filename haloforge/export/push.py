@@ -123,4 +123,6 @@ def push(upload: Upload, repository: str, public: bool) -> str:
         raise kind(f"{repository}: the hub answers {status} ({error.server_message})") from None
     except (HTTPError, OfflineModeIsEnabled) as error:
         raise InfraError(f"the hub cannot be reached ({first_line(error)}); try again") from None
+    except ValueError as error:  # the library has the hub check the card first
+        raise InputError(f"{repository}: {' '.join(str(error).split()):.400}") from None
     return str(address)

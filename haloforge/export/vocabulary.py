@@ -24,6 +24,8 @@ _SPLITTERS: dict[tuple[str, ...], str] = {
 """llama.cpp has its rules for splitting text built in. These are its names for them, by the steps
 of a byte-level tokenizer."""
 _BYTE = re.compile(r"<0x[0-9A-F]{2}>")
+_CONTROL = re.compile(r"<[|\uff5c].*[|\uff5c]>")
+"""The converter treats these as control tokens, even if they are not marked as special."""
 _SPACE = "▁"
 
 
@@ -63,6 +65,7 @@ def write_vocabulary(writer: GGUFWriter, chat: Chat, size: int) -> None:
         if number not in added:
             return TokenType.NORMAL
         is_control = added[number].special or number in chat.stop_ids
+        is_control |= _CONTROL.fullmatch(tokens[number]) is not None
         return TokenType.CONTROL if is_control else TokenType.USER_DEFINED
 
     if has_bytes:  # SentencePiece merges the pair whose result has the highest score
@@ -80,6 +83,8 @@ def write_vocabulary(writer: GGUFWriter, chat: Chat, size: int) -> None:
         writer.add_token_merges([" ".join(pair) for pair in merges])
     writer.add_token_list(tokens)
     writer.add_token_types([kind(number) for number in range(size)])
+    if '"NFC"' in json.dumps(rules.get("normalizer")):
+        writer.add_bool("tokenizer.ggml.normalizer.nfc", True)
     _write_special_tokens(writer, chat)
 
 

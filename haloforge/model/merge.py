@@ -44,6 +44,7 @@ def merge(base: Path, adapter: Path, folder: Path, dtype: str) -> None:
     tokenizer.save_pretrained(folder)
     for path in (
         *base.glob("generation_config.json"),
+        *base.glob("tokenizer.model"),  # llama.cpp's converter needs it
         *base.glob("*processor_config.json"),
         *adapter.glob(TRAINED_ON),
     ):

@@ -93,6 +93,9 @@ def _processor_template(folder: Path) -> str | None:
     return json.loads(path.read_text()).get("chat_template") if path.is_file() else None
 
 
+_OPTION = re.compile(r"\{%- set (\w+) = \1 if \1 is defined else (.*?) %\}")
+
+
 def _with_options(template: str, options: TemplateOptions) -> str:
     defaults = ""
     for name, value in sorted(options.items()):
@@ -100,3 +103,13 @@ def _with_options(template: str, options: TemplateOptions) -> str:
             raise InputError(f"chat_template_kwargs.{name}: the chat template has no such variable")
         defaults += f"{{%- set {name} = {name} if {name} is defined else {json.dumps(value)} %}}"
     return template if template.startswith(defaults) else defaults + template
+
+
+def with_fixed_options(template: str) -> str:
+    """`template`, in which the options of training replace the caller's values. llama-server
+    always passes `enable_thinking`, so a default would never apply."""
+    fixed = ""
+    while option := _OPTION.match(template):
+        fixed = f"{{%- set {option[1]} = {option[2]} %}}{fixed}"  # the outermost one wins
+        template = template[option.end() :]
+    return fixed + template

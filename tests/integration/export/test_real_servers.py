@@ -1,10 +1,12 @@
 """Exported files in a real llama-server and a real Ollama."""
 
 import json
+from dataclasses import replace
 
+import gguf
 import pytest
 import torch
-from transformers import AutoModelForCausalLM, LlamaTokenizer
+from transformers import AutoModelForCausalLM, AutoTokenizer, LlamaTokenizer
 
 from haloforge.console.progress import Report
 from haloforge.errors import InputError
@@ -89,6 +91,14 @@ def test_llama_quantize_makes_other_types(trained, tmp_path):
         exported(policy, tmp_path / "x.gguf", "Q9")
 
 
+def with_a_merge(base):
+    """llama.cpp wants at least one."""
+    rules = json.loads((base / "tokenizer.json").read_text())
+    vocabulary = rules["model"]["vocab"]
+    vocabulary["ĠĠ"], rules["model"]["merges"] = vocabulary.pop("Ā"), [["Ġ", "Ġ"]]
+    (base / "tokenizer.json").write_text(json.dumps(rules))
+
+
 def with_sentencepiece(folder):
     pieces = ["<unk>", "<s>", "</s>", *(f"<0x{byte:02X}>" for byte in range(256)), *"▁adefinotx"]
     merges = [("▁", "▁"), ("d", "e"), ("de", "f"), ("▁", "def"), ("i", "n"), ("▁▁", "▁▁")]
@@ -119,11 +129,8 @@ def test_llama_cpp_computes_what_transformers_does(tmp_path, family, rope):
     model.save_pretrained(base)
     if rope and rope["rope_type"] == "linear":
         with_sentencepiece(base)
-    else:  # llama.cpp wants at least one merge
-        rules = json.loads((base / "tokenizer.json").read_text())
-        vocabulary = rules["model"]["vocab"]
-        vocabulary["ĠĠ"], rules["model"]["merges"] = vocabulary.pop("Ā"), [["Ġ", "Ġ"]]
-        (base / "tokenizer.json").write_text(json.dumps(rules))
+    else:
+        with_a_merge(base)
     policy = resolve_policy(str(base))
     ids = render_prompt(policy.base.tokenizer(), CHATS[2])
     model = AutoModelForCausalLM.from_pretrained(base, dtype=torch.float32)
@@ -135,3 +142,50 @@ def test_llama_cpp_computes_what_transformers_does(tmp_path, family, rope):
     assert wanted.std() > 0.5
     for each in first["top_logprobs"]:
         assert each["logprob"] == pytest.approx(float(wanted[each["id"]]), abs=0.03)
+
+
+@pytest.fixture(scope="module")
+def thinker(tmp_path_factory):
+    make_family("qwen3", base := tmp_path_factory.mktemp("thinker") / "base")
+    tokenizer = AutoTokenizer.from_pretrained(base)
+    tokenizer.add_tokens(["<|fim_prefix|>", "<|fim_suffix|>", "<|fim_middle|>"])
+    tokenizer.save_pretrained(base)
+    with_a_merge(base)
+    (base / "generation_config.json").write_text('{"temperature": 0.5, "do_sample": true}')
+    return resolve_policy(str(base))
+
+
+def test_llama_server_keeps_thinking_off(thinker, tmp_path):
+    base = replace(thinker.base, template_options={"enable_thinking": False})
+    wanted = render_prompt(base.tokenizer(), as_trained([QUESTION]))
+    assert wanted != render_prompt(thinker.base.tokenizer(), as_trained([QUESTION]))
+    policy = replace(thinker, base=base, system=SYSTEM)
+    with llama_server(exported(policy, tmp_path / "m.gguf")) as url:
+        text = post(f"{url}/apply-template", messages=[QUESTION])["prompt"]
+        assert post(f"{url}/tokenize", content=text, add_special=True)["tokens"] == wanted
+
+
+def test_ollama_can_insert_and_turn_thinking_off(thinker, tmp_path):
+    file, tokenizer = exported(thinker, tmp_path / "m.gguf"), thinker.base.tokenizer()
+    fields = gguf.GGUFReader(file).fields
+    kinds = fields["tokenizer.ggml.token_type"].contents()
+    assert kinds[tokenizer.convert_tokens_to_ids("<|fim_prefix|>")] == gguf.TokenType.CONTROL
+    assert fields["general.sampling.temp"].contents() == 0.5
+    with ollama(file.with_suffix(".Modelfile"), "mine") as url:
+
+        def prompt(route, **asked):
+            reply = post(
+                f"{url}/api/{route}", model="mine", stream=False, _debug_render_only=True, **asked
+            )
+            return reply["_debug_info"]["rendered_template"]
+
+        assert (
+            prompt("generate", prompt="a", suffix="b")
+            == "<|fim_prefix|>a<|fim_suffix|>b<|fim_middle|>"
+        )
+        for think in (True, False):
+            assert prompt(
+                "chat", messages=[QUESTION], think=think
+            ) == tokenizer.apply_chat_template(
+                [QUESTION], tokenize=False, add_generation_prompt=True, enable_thinking=think
+            )

@@ -13,8 +13,9 @@ from transformers import AutoModelForCausalLM, AutoTokenizer
 from haloforge.cli.model import model_group
 from haloforge.console.progress import Report
 from haloforge.errors import InputError, ResourceError
-from haloforge.export.card import licence_text
+from haloforge.export.card import export_card, licence_text
 from haloforge.export.export import export_gguf
+from haloforge.export.llama_cpp import convert
 from haloforge.model.bases import Base
 from haloforge.model.card import add_results
 from haloforge.model.policy import Policy, resolve_policy
@@ -125,3 +126,22 @@ def test_a_licence_that_cannot_be_fetched_is_named(tiny_model, capsys, monkeypat
     base = Base("me/base", "me/base", tiny_model, "0" * 40)  # tests cannot reach the hub
     assert licence_text(Policy("me/base", base, None, base.digest)) == ""
     assert "the licence files of me/base could not be fetched" in capsys.readouterr().err
+
+
+def test_a_merge_keeps_sentencepiece_and_drops_the_path_in_a_card_of_peft(tiny_model, tmp_path):
+    base = shutil.copytree(tiny_model, tmp_path / "base")
+    (base / "tokenizer.model").write_bytes(b"pieces")
+    made = random_adapter(base, tmp_path / "adapter", seed=0)
+    (made / "README.md").write_text(
+        f"---\nbase_model: {base}\ntags:\n- base_model:adapter:{base}\n- lora\n---\n"
+    )
+    policy = resolve_policy(str(made))
+    policy.merge_into(tmp_path / "merged", "fp32")
+    assert (tmp_path / "merged/tokenizer.model").read_bytes() == b"pieces"
+    assert export_card(policy, "gguf", "").startswith("---\ntags:\n- lora\n---")
+
+
+def test_the_converter_is_quoted_by_its_error_and_not_its_source(tmp_path):
+    (tool := tmp_path / "convert.py").write_text("raise FileNotFoundError('no ' + 'pieces')")
+    with pytest.raises(ResourceError, match="failed: FileNotFoundError: no pieces"):
+        convert(str(tool), tmp_path, tmp_path / "m.gguf", "F16", "m")
