@@ -6,6 +6,7 @@ neither a common rate limit nor a pause that one reply asks of all requests.
 
 import asyncio
 import random
+import re
 import signal
 import threading
 from collections.abc import Callable, Iterator
@@ -40,6 +41,8 @@ _ALONE_S = 2.0
 """The first request is sent alone for up to this time: a wrong key, an unknown model or an empty
 account is refused at once, and should not be refused many times."""
 _SYNC_S = 1.0
+_RENAMED_LIMIT = re.compile(rb"(?s)\A(?!.*too large).*max_completion_tokens")
+"""A request for the newer field. vLLM names both fields if a limit is too large."""
 _MOST_FAILURES, _MOST_FIRST_FAILURES = 8, 3
 """Failed requests in a row that end the command; the second where nothing was ever answered."""
 
@@ -219,6 +222,11 @@ class _Client:
             raise FailedError(why, again=True) from None
         finally:
             self._in_flight.discard(worker)
+        if response.status == 400 and "max_tokens" in body and _RENAMED_LIMIT.search(content):
+            self._backend = self._backend.model_copy(
+                update={"limit_field": "max_completion_tokens"}
+            )
+            return await self._send(session, request, messages)
         reply = read_reply(self._backend, response.status, response.headers, content)
         return answer_in(reply, request, messages, settings.answer_tokens)
 

@@ -138,7 +138,11 @@ def _at(url: str) -> Backend:
     check_address(url)
     if not _is_address(url):
         raise InputError(f"{url}: expected an address such as http://localhost:8000/v1")
-    return Backend(url=url.rstrip("/"), key=ANY_KEY, open=True, count=_ANY_COUNT)
+    backend = Backend(url=url.rstrip("/"), key=ANY_KEY, open=True, count=_ANY_COUNT)
+    for each in backends().values():
+        if urlsplit(each.url).netloc == urlsplit(url).netloc.lower():
+            return backend.model_copy(update={"limit_field": each.limit_field})
+    return backend
 
 
 def _is_address(url: str) -> bool:

@@ -9,7 +9,6 @@ from haloforge.client.answers import CUT_OFF, Answer, Answers
 from haloforge.client.asking import RequestCounts, ask
 from haloforge.client.backends import Backend, find_backend
 from haloforge.config.generate import GenerateSettings
-from haloforge.rollout.engine import end_of_block
 from haloforge.rollout.settings import Sampling
 from haloforge.runtime.committing import SampleStore
 from haloforge.runtime.session import Session
@@ -17,6 +16,8 @@ from haloforge.schema import Problem, Sample, digest, sample_id
 from haloforge.store.remote import saved
 from haloforge.tasks.task import Task
 from haloforge.verify.settings import VerifySettings
+
+_FILTERED = "content_filter"
 
 
 class Wanted(NamedTuple):
@@ -77,7 +78,8 @@ class Server:
         spent: int = 0,
     ) -> tuple[list[Sample], RequestCounts]:
         """The `wanted` samples that the server gives. Each is logged in `folder` when it arrives,
-        and never asked for again. It ends where an engine would have stopped with `sampling`.
+        and never asked for again. It is kept whole, whatever `sampling` stops at: stop strings are
+        for a block that the prompt has opened, and a reply may quote code before its solution.
         `spent` tokens of `generate.max_tokens` were used for other folders. Raises as `ask`."""
         cap, counts = self.settings.max_tokens, RequestCounts()
         settings = self.settings.model_copy(update={"max_tokens": cap and cap - spent})
@@ -94,17 +96,17 @@ class Server:
                 finally:
                     saved(log.path)
             answers = ((w, log.read(w.sample_id)) for w in wanted if w.sample_id in log)
-            return [self._sample(each, answer, sampling) for each, answer in answers], counts
+            samples = [self._sample(each, answer) for each, answer in answers]
+        if filtered := sum(each.finish_reason == _FILTERED for each in samples):
+            session.report.warn(
+                f"{title}: warning: the server's content filter ended {filtered} of {len(samples)} "
+                "replies, which are judged as far as they go"
+            )
+        return samples, counts
 
-    def _sample(self, wanted: Wanted, answer: Answer, sampling: Sampling) -> Sample:
-        text, stops = answer.text, Task(wanted.problem).stop
-        ends = [at for stop in stops or () if (at := text.find(stop)) >= 0]
-        if sampling.stop_at_fence and stops is None and (end := end_of_block(text, "")):
-            ends = [end]
-        finish = CUT_OFF if answer.finish == CUT_OFF and not ends else "stop"
-        return wanted.sample(
-            text[: min(ends, default=None)], self.backend.model, answer.output_tokens, finish
-        )
+    def _sample(self, wanted: Wanted, answer: Answer) -> Sample:
+        finish = answer.finish if answer.finish in (CUT_OFF, _FILTERED) else "stop"
+        return wanted.sample(answer.text, self.backend.model, answer.output_tokens, finish)
 
     def sampling_as(self, sampling: Sampling, given: GenerateSettings) -> "Server":
         """This server, asked to sample like an engine. Values that were `given` win, since some

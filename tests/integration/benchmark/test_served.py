@@ -3,14 +3,15 @@
 import json
 
 import pytest
+from aiohttp import web
 
-from tests.support.fakes.scripted_llm import ScriptedLLM
+from tests.support.fakes.scripted_llm import ScriptedLLM, completion
 from tests.support.runs import jsonl
 
 pytestmark = [pytest.mark.ray, pytest.mark.compiler, pytest.mark.usefixtures("shared_ray")]
 PROBLEMS = [
     {"problem_id": f"p{n}", "prompt": f"Print {n}", "language": "python"}
-    | {"tests": [{"stdin": "", "stdout": str(n)}]}
+    | {"tests": [{"stdin": "", "stdout": str(n)}], "stop": ["###"] * (n == 3)}
     for n in (1, 2, 3, 4)
 ]
 
@@ -18,7 +19,7 @@ PROBLEMS = [
 def write(words):
     """It is right for odd numbers. An engine would have stopped before the second block."""
     number = int(words.split()[1])
-    return f"```python\nprint({number | 1})\n```\nOr:\n```python\nprint(0)\n```"
+    return f"A draft:\n```python\nprint(0)\n```\n### Code\n```python\nprint({number | 1})\n```"
 
 
 def test_a_failure_is_no_wrong_answer_and_nothing_is_paid_twice(here, tmp_path, monkeypatch):
@@ -76,3 +77,21 @@ def test_a_limit_on_tokens_stops_it(here, tmp_path):
         done = here(*words, "--set", "generate.max_tokens=300")
     assert done.returncode == 3 and "generate.max_tokens is used up" in done.stderr
     assert 0 < 30 * llm.answered.total() <= 300
+
+
+class Strict(ScriptedLLM):
+    async def answer(self, request):
+        body = await request.json()
+        if body.get("max_completion_tokens") != 77:
+            error = {"message": "'max_tokens' is not supported. Use 'max_completion_tokens'."}
+            return web.json_response({"error": error}, status=400)
+        if "Print 2" in str(body):
+            return web.json_response(completion("", "content_filter"))
+        return await super().answer(request)
+
+
+def test_a_server_with_the_newer_limit_field_and_a_content_filter(here, tmp_path):
+    with Strict(write=write).serving() as llm:
+        words = "benchmark", "run", "--model", llm.url, "--samples", 1, "--output", tmp_path / "a"
+        done = here(*words, "--max-tokens", 77, "--prompts", jsonl(tmp_path / "p.jsonl", PROBLEMS))
+    assert done.returncode == 0 and "content filter ended 1 of 4 replies" in done.stderr
