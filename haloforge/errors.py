@@ -33,6 +33,10 @@ class InfraError(HaloforgeError):
 
 
 AT_FAULT = "the problem's "
+CONSTANT_RESULT = (
+    f"{AT_FAULT}reference query returns the same on every variation of its database, so a "
+    "constant would pass"
+)
 
 
 class ProblemFaultError(InfraError):

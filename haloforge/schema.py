@@ -11,10 +11,11 @@ import pyarrow as pa
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
 from haloforge.errors import UNPARSED as UNPARSED
-from haloforge.languages import PROGRAM_LANGUAGES
+from haloforge.languages import PROGRAM_LANGUAGES as PROGRAM_LANGUAGES
 
 Message = dict[str, str]
-Comparison = Literal["exact", "whitespace", "float"]
+Comparison = Literal["exact", "whitespace", "float", "spider", "bird"]
+SqlBenchmark = Literal["spider", "bird"]
 JudgeName = Literal["compile", "stdio", "function", "pytest", "program", "project", "sql"]
 CODE_JUDGES = ("function", "pytest")
 """Judges whose tests are Python code, and so are the answers."""
@@ -93,7 +94,8 @@ class Problem(Row):
     `function` (`name` or `Class.name`) in the only one. The tests get the `permissions` in the
     sandbox, and `run_skipped` also runs those that the project has turned off.
     A Python problem may have `test_code` instead. Judge `sql` runs the completion on `database`, a
-    SQLite file or a script. `environment` names prepared libraries, in place of those in
+    SQLite file or a script. Its `comparison` can be that of `spider` or `bird`, and benchmarks set
+    it to `sql_benchmark`. `environment` names prepared libraries, in place of those in
     `verify.environment`. `metadata` is any JSON; only custom verifiers read it.
     """
 
@@ -136,6 +138,7 @@ class Problem(Row):
     function: str | None = None
     permissions: list[Permission] = []
     run_skipped: bool = False
+    sql_benchmark: SqlBenchmark | None = None
 
     @model_validator(mode="before")
     @classmethod
@@ -202,12 +205,12 @@ class Problem(Row):
             raise ValueError("'num_public_tests' is more than there are in 'tests'")
         if self.judge in TEST_CODE_JUDGES and not self.test_code:
             raise ValueError(f"judge '{self.judge}' needs 'test_code'")
-        if self.judge == "program" and self.language not in PROGRAM_LANGUAGES:
-            raise ValueError(
-                f"judge 'program' needs a 'language' of {', '.join(PROGRAM_LANGUAGES)}"
-            )
+        if self.judge == "program" and self.language in (None, "python", "sql"):
+            raise ValueError("judge 'program' needs a 'language'; for Python, use judge 'function'")
+        compared_by = "sql" if self.comparison in get_args(SqlBenchmark) else "stdio"
         for name, value, judges in (
-            ("comparison", self.comparison != "whitespace", ("stdio",)),
+            ("comparison", self.comparison != "whitespace", (compared_by,)),
+            ("sql_benchmark", self.sql_benchmark, ("sql",)),
             ("checker", self.checker, ("stdio",)),
             ("ignore_case", self.ignore_case, ("stdio",)),
             ("test_code", self.test_code, (*TEST_CODE_JUDGES, "project", "sql")),

@@ -152,7 +152,7 @@ def _shares(first: ProblemCounts, later: ProblemCounts) -> tuple[float, float]:
 def protocol_of(result: Result) -> str | None:
     """The name of a suite's protocol, by default `own`; None for other problems."""
     protocol = result.settings.protocol
-    return (protocol.name if protocol else "own") if result.settings.suite else None
+    return protocol.name if protocol else "own" if result.settings.suite else None
 
 
 def _conditions(result: Result) -> dict[str, Any]:

@@ -23,6 +23,7 @@ from haloforge.schema import Outcome, Problem, digest
 from haloforge.store.shards import Judged, is_lost
 from haloforge.tasks.measured import departures, official_suite, with_protocol
 from haloforge.tasks.problems import prompts_digest
+from haloforge.tasks.sql_protocols import evaluators_of
 from haloforge.verify.answers import Answer, answer_of, describe
 from haloforge.verify.settings import VerifySettings
 
@@ -43,7 +44,9 @@ def benchmark_sampling(settings: Settings) -> Sampling:
 
 
 def followed(settings: Settings, problems: Sequence[Problem]) -> Protocol:
-    """The protocol of a suite's result."""
+    """The protocol of a suite's result, or of one on the rows of Spider or BIRD."""
+    if evaluators := evaluators_of(problems):
+        return Protocol(name="official", harness=evaluators)
     suite = official_suite(settings)
     if suite is None or suite.protocol is None:
         return Protocol(name="own")
@@ -89,6 +92,7 @@ def score(
     counts = count_samples(problems, counted, settings, later)
     if not any(problem.n for problem in counts.values()):
         raise InfraError("no sample could be judged; see the outcomes' diagnostics in verdicts/")
+    is_published = evaluators_of(problems) or any(each.sql_benchmark for each in problems)
     lost = sum(problem.infra for problem in counts.values())
     options = chosen.k, chosen.resamples, settings.seed
     return Result(
@@ -103,7 +107,7 @@ def score(
         settings=MeasureSettings(
             prompts=chosen.prompts,
             suite=suite,
-            protocol=followed(settings, problems) if suite else None,
+            protocol=followed(settings, problems) if suite or is_published else None,
             excluded=excluded,
             k=list(chosen.k),
             seed=settings.seed,

@@ -28,7 +28,8 @@ class BenchmarkSettings(Section):
     protocol: Literal["official", "own"] = "official"
     """How a suite is prompted, sampled and verified. `official` follows the harness behind the
     suite's published scores, except for settings that you set yourself. `own` treats the suite like
-    any other problems: by default, 10 samples at temperature 0.7."""
+    any other problems: by default, 10 samples at temperature 0.7. For files of Spider or BIRD, it
+    chooses between their evaluator's rule and the reward's."""
     samples: int = Field(10, ge=1)
     """Number of completions per problem (the n of pass@k). If you do not set it, a suite's protocol
     may use another number."""

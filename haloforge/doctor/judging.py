@@ -9,17 +9,15 @@ from pathlib import Path
 from haloforge.doctor.finding import Finding, Status, fault, ok, warning
 from haloforge.doctor.machine import check_system
 from haloforge.errors import HaloforgeError, ResourceError
-from haloforge.languages import LANGUAGES
-from haloforge.verify.extract import Extracted
-from haloforge.verify.judges.compilation import compile_answer, run_command
-from haloforge.verify.limits import run_limits
 from haloforge.verify.places import Places
+from haloforge.verify.proving import prove
 from haloforge.verify.sandbox import INSTALL, LANDLOCK, Sandbox
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.toolchains import (
     AUTO,
     HERE,
     Toolchain,
+    as_installed,
     configured,
     language_of,
     select,
@@ -40,7 +38,7 @@ def needed_toolchains(settings: VerifySettings) -> list[Toolchain]:
     given = {language_of(file.fence or file.extends or "") for file in settings.languages}
     rows = [row for row in toolchains() if row.name in names]
     rows += filter(None, (select(AUTO, each, None) for each in sorted(filter(None, given))))
-    return [configured(row, settings.languages) for row in dict.fromkeys(rows)]
+    return [configured(row, settings.languages, settings.places()) for row in dict.fromkeys(rows)]
 
 
 def check_toolchain(name: str, needed: bool, places: Places = HERE) -> Finding:
@@ -59,6 +57,10 @@ def check_toolchain(name: str, needed: bool, places: Places = HERE) -> Finding:
             needs = f"{row.language} needs {program}"
             reasons.append(reason.replace(needs, f"no {program} for {row.language}"))
     if not packages:
+        for row in (as_installed(row, places) for row in toolchains() if row.name == name):
+            if row.lacks:
+                advice = "cluster/install-toolchains.sh installs it."
+                return warning(title, f"{', '.join(versions)}, without {row.lacks}", advice)
         return ok(title, ", ".join(versions))
     missing = "; ".join(dict.fromkeys(reasons))
     missing += "" if needed else "; not needed for other languages"
@@ -90,7 +92,7 @@ def check_sandbox(settings: VerifySettings, system: str | None = None) -> Findin
             return fault(name, str(error).partition(f": {INSTALL}")[0], _advice())
     needed = needed_toolchains(settings)
     try:
-        problems = [problem for row in needed if (problem := _problem_with(row, sandbox))]
+        problems = [problem for row in needed if (problem := _problem_with(row, sandbox, settings))]
     finally:
         sandbox.close()
     found = f"{sandbox.tier}, attacked and held"
@@ -104,29 +106,17 @@ def check_sandbox(settings: VerifySettings, system: str | None = None) -> Findin
     return ok(name, found)
 
 
-def _problem_with(row: Toolchain, sandbox: Sandbox) -> str | None:
+def _problem_with(row: Toolchain, sandbox: Sandbox, settings: VerifySettings) -> str | None:
     """Compiles and runs a small program; another check reports a missing compiler."""
     try:
         version(row, sandbox.places)
     except ResourceError:
         return None
-    if not LANGUAGES[row.language].prints_42:
-        return None
-    settings = VerifySettings(cache=False)
     try:
-        answer = Extracted(LANGUAGES[row.language].prints_42, row.language)
-        built = compile_answer(answer, row, sandbox, settings)
-        if built.program is None:
-            return f"{row.name} compiles no {row.language}: {built.diagnostics.strip()[:200]}"
-        if not row.run:
-            return None
-        command, limits = run_command(row, run_limits(settings))
-        ended = sandbox.run(command, {row.program: built.program}, b"", limits, row.executable)
+        prove(select(row.name, row.language, None) or row, sandbox, settings)
     except HaloforgeError as error:
-        return f"no sandbox for {row.language}: {error}"
-    if ended.stdout.strip() == b"42":
-        return None
-    return f"a program in {row.language} did not run: {ended.stderr.decode(errors='replace')[:200]}"
+        return str(error)
+    return None
 
 
 def _advice() -> str:

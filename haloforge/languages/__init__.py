@@ -1,34 +1,25 @@
 """The languages that answers may be written in: one file each, listed in `LANGUAGES`."""
 
-from importlib.resources import files
-
-import yaml
-
+from haloforge.languages.bash import BASH
 from haloforge.languages.c import C
 from haloforge.languages.cpp import CPP
+from haloforge.languages.csharp import CSHARP
 from haloforge.languages.file import LanguageFile
 from haloforge.languages.go import GO
 from haloforge.languages.java import JAVA
 from haloforge.languages.javascript import JAVASCRIPT
 from haloforge.languages.language import Language
+from haloforge.languages.lua import LUA
 from haloforge.languages.python import PYTHON
 from haloforge.languages.rust import RUST
 from haloforge.languages.sql import SQL
-
-
-def _shipped(name: str) -> Language:
-    """Only problems that name such a language are judged in it: a `bash` block in an answer to any
-    other problem shows how to run the program."""
-    text = (files(__name__) / f"{name}.yaml").read_text("utf-8")
-    return LanguageFile.model_validate(yaml.safe_load(text)).language(by_tag=False)
-
+from haloforge.languages.typescript import TYPESCRIPT
 
 LANGUAGES: dict[str, Language] = {
     each.fence: each
     for each in (
         *(CPP, C, PYTHON, RUST, GO, JAVA, JAVASCRIPT),
-        *map(_shipped, ("typescript", "csharp", "lua", "bash")),
-        SQL,
+        *(TYPESCRIPT, CSHARP, LUA, BASH, SQL),
     )
 }
 """By name. Code without a declared language counts as the first of these that it resembles."""

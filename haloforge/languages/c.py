@@ -42,6 +42,21 @@ def compilers(
     )
 
 
+def _with_tests(code: str, tests: str, number: str) -> str:
+    """The tests' `main` prints the number on any return, and on their own calls of `exit`."""
+    code, tests = C.apart(code, tests)
+    if tests.lstrip().startswith("}"):
+        code, tests = f"{code}\n}}", tests.lstrip()[1:]
+    start = C.main_of(tests).end()
+    return (
+        f"{code}\n#undef NDEBUG\n#include <assert.h>\n#include <stdio.h>\n#include <stdlib.h>\n"
+        f'static void haloforge_end(int *unused) {{ (void)unused; puts("{number}"); }}\n'
+        "#define exit(status) ({ int ended = (status); haloforge_end(0); exit(ended); })\n"
+        f"{tests[:start]} int haloforge __attribute__((cleanup(haloforge_end), unused)) = 0;"
+        f"{tests[start:]}\n"
+    )
+
+
 C = Language(
     name="C",
     fence="c",
@@ -69,4 +84,9 @@ C = Language(
         r"|^[\w:<>,*&\[\]\t ]*[\w>*&][*&\t ]+(\w+)\s*(?:\(|\[|=|;|\{)",
         re.M,
     ),
+    main=re.compile(
+        r"^[ \t]*(?:[\w:]+[ \t]+)*main\s*\([^{;]*\{|(?<=[;}])[ \t]*int[ \t]+main\s*\([^{;]*\{", re.M
+    ),
+    with_tests=_with_tests,
+    empty="int nothing;\n",
 )

@@ -60,9 +60,6 @@ CPP = replace(
     source="main.cpp",
     compilers=compilers("g++", "clang++", STANDARD, "main.cpp", f" -I{HEADERS}", " MOLD"),
     prints_42="#include <iostream>\nint main() { std::cout << 42 << std::endl; }\n",
-    main=re.compile(
-        r"^[ \t]*(?:[\w:]+[ \t]+)*main\s*\([^{;]*\{|(?<=[;}])[ \t]*int[ \t]+main\s*\([^{;]*\{", re.M
-    ),
     with_tests=_with_tests,
     test_form="ends with `int main()` and `assert`s in it, where the solution includes <cassert> "
     "and <iostream>",

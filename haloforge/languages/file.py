@@ -1,21 +1,39 @@
 """A language that a short YAML file describes, or such a file's additions to a known language."""
 
 import re
+from importlib import resources
 from pathlib import PurePosixPath
 from typing import Annotated, Any
 
-from pydantic import BaseModel, ConfigDict, Field, StringConstraints, model_validator
+import yaml
+from pydantic import (
+    AfterValidator,
+    BaseModel,
+    ConfigDict,
+    Field,
+    StringConstraints,
+    model_validator,
+)
 
+from haloforge.languages.appending import Appender
 from haloforge.languages.language import QUOTES, Compiler, Language, hides
 
 MAX_PROCESSES = 64
-_Word = Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9_+#.-]*$")]
+
+
+def _tag(text: str) -> str:
+    if not re.fullmatch(r"[A-Za-z][A-Za-z0-9_+#.-]*", text):
+        raise ValueError(f"expected one word, such as 'ruby', not '{text}'")
+    return text.lower()
+
+
+_Word = Annotated[str, AfterValidator(_tag)]
 _FileName = Annotated[str, StringConstraints(pattern=r"^\w[\w.+-]*$")]
 _Command = Annotated[tuple[str, ...], Field(min_length=1)]
 _NEVER = "(?!)"
 _ADDITIONS = {"extends", "flags", "check", "files"}
 # The whole folder goes on to the run, since the file does not say what the compiler writes.
-_BUILD = ("/bin/sh", "-c", '"$@" >&2 && tar -cf - .', "compile")
+BUILD = ("/bin/sh", "-c", '"$@" >&2 && tar -cf - .', "compile")
 
 
 class LanguageFile(BaseModel):
@@ -50,7 +68,7 @@ class LanguageFile(BaseModel):
     reserve_mb: int = Field(0, ge=0)
     """Memory for the language's runtime, in addition to the program's limit."""
     example: str = ""
-    """A program that prints 42, which `halo-forge doctor` runs."""
+    """A program that prints 42, which must work before any completion is judged."""
     extends: _Word | None = None
     flags: tuple[str, ...] = ()
     """More options for the compiler."""
@@ -58,6 +76,9 @@ class LanguageFile(BaseModel):
     """A further check, such as a linter. If it fails, the program does not compile."""
     files: dict[_FileName, str] = {}
     """Files beside the source while it is compiled and checked, by name."""
+    after_tests: str | None = Field(None, pattern="TOKEN")
+    """A statement that prints the text TOKEN, to show that appended tests have reached their end.
+    By default it is derived from `example`."""
 
     @model_validator(mode="before")
     @classmethod
@@ -103,7 +124,7 @@ class LanguageFile(BaseModel):
             name=self.fence,
             package=self.package,
             version=self.version or (self.programs[0], "--version"),
-            compile=(*_BUILD, *self.compile) if self.compile else (),
+            compile=(*BUILD, *self.compile) if self.compile else (),
             run=self.run,
             warning=self.warning.encode(),
             reserve_mb=self.reserve_mb,
@@ -121,8 +142,16 @@ class LanguageFile(BaseModel):
             source=self.source,
             compilers=(compiler,),
             prints_42=self.example,
+            with_tests=Appender.of(self.fence, self.example, self.after_tests),
             **without_patterns(comment, by_tag),
         )
+
+
+def shipped(name: str) -> Language:
+    """Only problems that name such a language are judged in it: a `bash` block in an answer to any
+    other problem shows how to run the program."""
+    text = (resources.files(__package__) / f"{name}.yaml").read_text("utf-8")
+    return LanguageFile.model_validate(yaml.safe_load(text)).language(by_tag=False)
 
 
 def without_patterns(comment: str, by_tag: bool) -> dict[str, Any]:

@@ -15,6 +15,11 @@ const $watch = (() => {
   const write = require("node:fs").writeSync, uncalled = new Set(), called = new Set();
   let failed = false, pending = 0, unheard = %(asserts)s, returned = false, drained = false;
   const fail = (why) => { failed = true; write(2, `Assertion ${why}\\n`); };
+  const saw = (error) => {
+    if (error?.code === "ERR_ASSERTION") fail(`failed: ${error.message}`);
+    return error;
+  };
+  const again = (error) => { throw saw(error); };
   process.once("beforeExit", () => { drained = true; });
   process.on("exit", () => {
     if (returned && drained && !pending) {
@@ -29,13 +34,21 @@ const $watch = (() => {
   };
   return {
     heard(assert) { unheard = false; return assert; },
+    allowsNoErrors() {
+      process.on("uncaughtExceptionMonitor", (error) => { failed = true; saw(error); });
+      process.prependListener("unhandledRejection", (error) => { throw error; });
+    },
     returned() { returned = true; },
     ending(process) { write(1, "%(number)s\\n"); return process; },
-    finishes(body) { pending++; return body().finally(() => { pending--; }); },
+    finishes(body) { pending++; return body().catch(again).finally(() => { pending--; }); },
     expects(key, callback) {
       if (!called.has(key)) uncalled.add(key);
       const note = () => { called.add(key); uncalled.delete(key); };
-      return new Proxy(callback, { apply: (...call) => (note(), Reflect.apply(...call)) });
+      const apply = (...call) => {
+        note();
+        try { return Reflect.apply(...call); } catch (error) { again(error); }
+      };
+      return new Proxy(callback, { apply });
     },
   };
 })();
@@ -56,7 +69,7 @@ _BODY = re.compile(r"\s*(?:=>\s*)?(?:(\{)|((?:await\s+)?(?:console\.)?assert(?:\
 _BLOCK, _ARROW = re.compile(r" *\{"), re.compile(r"\s*=>")
 _NEED_NOT_CALL = re.compile(
     r"forEach|map|flatMap|filter|every|some|find\w*|reduce\w*|sort|catch|set(?:Timeout|Interval)"
-    r"|test|it|describe|suite|skip|todo|(?:before|after)(?:Each)?|if|while|for|switch|return|async"
+    r"|test|it|throws|rejects|describe|suite|skip|todo|(?:before|after)(?:Each)?|if|while|for|switch|return|async"
 )
 """Functions whose callback may rightly never run, or whose runner watches it, and keywords."""
 _GLOBALS = re.compile(r"(?<![\w$.])(describe|it|test|expect)\s*\((?!\))")
@@ -68,6 +81,11 @@ def with_tests(code: str, tests: str, number: str, tokens: re.Pattern[str]) -> s
     """The tests stand in a function, so that they may define the same names as the answer. Raises
     ProblemFaultError for tests that need Jest or Mocha."""
     code = _required(re.sub(r"^export\s+(?:default\s+)?", "", code, flags=re.M))
+    return f"{code}\n;{''.join(watched(tests, number, tokens))}"
+
+
+def watched(tests: str, number: str, tokens: re.Pattern[str]) -> tuple[str, str]:
+    """The definition of the watcher, and the tests as a statement that reports to it."""
     tests = _required(tests)
     bare = tokens.sub(lambda match: re.sub(r"[^\n]", " ", match[0]), tests)
     _refuse_globals(tests, bare)
@@ -84,8 +102,10 @@ def with_tests(code: str, tests: str, number: str, tokens: re.Pattern[str]) -> s
         done = position
     tests = "".join([*parts, tests[done:]])
     watcher = WATCHER % {"number": number, "asserts": str(bool(asserts)).lower()}
+    if not re.search("uncaughtException|unhandledRejection", tests):
+        watcher += "$watch.allowsNoErrors();\n"
     awaits = "async " if re.search(r"\bawait\b", bare) else ""
-    return f"{code}\n;{watcher}({awaits}() => {{\n{tests}\n;$watch.returned();\n}})();\n"
+    return watcher, f"({awaits}() => {{\n{tests}\n;$watch.returned();\n}})();\n"
 
 
 def _required(source: str) -> str:

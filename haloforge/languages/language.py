@@ -7,9 +7,12 @@ at many places and scans from each to the end.
 import re
 from collections.abc import Callable
 from dataclasses import dataclass
+from pathlib import Path
 
 from haloforge.errors import ProblemFaultError, unrunnable
 
+Find = Callable[[str], Path | None]
+"""Gives the path of an installed program."""
 LITERALS = r""""(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'"""
 TRIPLE = r'"""(?:\\.|[^\\])*?"""'
 COMMENTS = r"//(?:\\\n|[^\n])*|/\*(?:.*?\*/|.*)"
@@ -89,6 +92,12 @@ class Compiler:
     """If not 0, programs may start others, with at most this many processes and threads."""
     from_file: bool = False
     """A language file describes it: `compile` may be empty, and prints its folder as tar."""
+    installed: "Callable[[Compiler, Find], Compiler] | None" = None
+    """Adapts the commands to what a machine has installed."""
+    lacks: str = ""
+    """What is not installed although ordinary programs need it, for `doctor` to warn of."""
+    no_main: bytes = b""
+    """Marks the error that there is no `main`, after which `without_main` is tried."""
 
 
 @dataclass(frozen=True, kw_only=True, eq=False)

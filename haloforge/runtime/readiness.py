@@ -5,7 +5,7 @@ from collections.abc import Iterable, Sequence
 import ray
 from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
-from haloforge.errors import InfraError, InputError
+from haloforge.errors import CONSTANT_RESULT, InfraError, InputError
 from haloforge.languages import LANGUAGES
 from haloforge.rollout.pool import call
 from haloforge.runtime.each_node import alive_nodes
@@ -77,7 +77,7 @@ def _check_node(
         )
         if verdict["outcome"] == Outcome.INFRA_ERROR:
             raise InfraError(f"problem {name}: {reason}")
-        if verdict["outcome"] != Outcome.PASSED:
+        if verdict["outcome"] != Outcome.PASSED and reason != CONSTANT_RESULT:
             raise InputError(
                 f"problem {name}: {reason:.600}; `halo-forge verify --references` lists all such "
                 "problems, for raft.exclude and benchmark.exclude"

@@ -4,12 +4,17 @@ import os
 from collections.abc import Iterable
 
 from haloforge.config import Settings
+from haloforge.languages import LANGUAGES
 from haloforge.schema import Problem
-from haloforge.verify.verifier import require_toolchains
+from haloforge.verify.verifier import Verifier, require_toolchains
 
 
 def check_problems(settings: Settings, problems: Iterable[Problem]) -> None:
     """Raises what `require_toolchains` raises, where this machine judges with toolchains."""
     if settings.ray.address or os.environ.get("RAY_ADDRESS") or settings.verify.own():
         return
-    require_toolchains(settings.verify, problems)
+    require_toolchains(settings.verify, problems := [*problems])
+    # Verifiers prove every toolchain. These fail most often, so they do it before Ray starts too.
+    from_files = {name for name, each in LANGUAGES.items() if each.compilers[0].from_file}
+    if kinds := {str(each.language): each for each in problems if each.language in from_files}:
+        Verifier(settings.verify, kinds).close()

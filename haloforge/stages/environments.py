@@ -65,7 +65,7 @@ def prepare_environment(
     for kind in ("rust", "node"):
         if len(by_kind.get(kind, ())) > 1:
             raise InputError(f"{by_kind[kind][1]}: an environment can have only one such manifest")
-    has_project = any(path.suffix != ".txt" for path in by_kind.get("python", ()))
+    has_project = any(path.suffix.lower() != ".txt" for path in by_kind.get("python", ()))
     if not has_project and options not in (None, ProjectOptions()):
         raise InputError("--extra, --with, --no-build and --no-lock need a Python project's folder")
     cache_folder().mkdir(parents=True, exist_ok=True)
@@ -111,8 +111,8 @@ def _kind_of(path: Path) -> str:
             return "headers"
         if any(path.rglob("*.py")):
             return "python"
-    elif path.suffix in _BY_SUFFIX:
-        return _BY_SUFFIX[path.suffix]
+    elif path.suffix.lower() in _BY_SUFFIX:
+        return _BY_SUFFIX[path.suffix.lower()]
     raise InputError(f"{path}: expected {KINDS}")
 
 
@@ -134,7 +134,7 @@ class _Build:
 
     def python(self, manifests: list[Path]) -> None:
         (self.folder / environment.PYTHON).mkdir()
-        files = [path for path in manifests if path.suffix == ".txt"]
+        files = [path for path in manifests if path.suffix.lower() == ".txt"]
         projects = {p.parent if p.name in MANIFESTS else p: p for p in manifests if p not in files}
         if projects:
             first, *others = projects

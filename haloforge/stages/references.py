@@ -14,6 +14,8 @@ from haloforge.stages.rescore import judge_all
 from haloforge.store.judged import is_solved
 from haloforge.store.outputs import Outputs, never
 from haloforge.tasks.measured import read_source
+from haloforge.tasks.problems import read_problems
+from haloforge.tasks.suites import suite_of
 from haloforge.verify.references import reference_samples, reference_settings, skip_warning
 
 
@@ -43,7 +45,13 @@ def plan(
 ) -> tuple[Settings, list[Problem]]:
     """The settings to judge with and the problems of `source` that have reference solutions. Before
     Ray starts, it archives an old `output` if `fresh`, or else raises InputError for it."""
-    problems = [p for p in read_source(source, settings) if p.reference]
+    # Files are judged as in training, so that the result can be given to `raft.exclude`.
+    found = (
+        read_source(source, settings)
+        if suite_of(source)
+        else read_problems(source, settings.language)
+    )
+    problems = [p for p in found if p.reference]
     if not problems:
         raise InputError(f"{source}: no problem has a 'reference'")
     settings = settings.model_copy(update={"verify": reference_settings(settings.verify)})

@@ -29,8 +29,9 @@ from haloforge.store.lock import LOCK, release
 from haloforge.store.outputs import Outputs, is_free
 from haloforge.store.run import Identity, differences, open_run
 from haloforge.tasks.measured import read_source
-from haloforge.tasks.problems import as_released, begun_with, prompts_digest
+from haloforge.tasks.problems import begun_with, earlier_readings, prompts_digest
 from haloforge.tasks.samples import Scan, read_samples, scan
+from haloforge.tasks.sql_protocols import evaluators_of
 from haloforge.verify.problems import SharedProblems
 
 IDENTITY = b"haloforge"
@@ -97,6 +98,8 @@ def rescore(session: Session, rescoring: Rescoring) -> None:
     """Judges samples without a verdict or with an infrastructure error, and writes all verdicts to
     `output` in the samples' order. Raises InfraError when the stage stops; verdicts are kept."""
     _ = session.fleet  # raises, if the cluster is too small, before anything is written
+    if evaluators := evaluators_of((rescoring.problems or {}).values()):
+        session.report.say(f"verify: by {evaluators}; benchmark.protocol=own uses the reward")
     open_run(rescoring.work, rescoring.identity)
     if not is_free(rescoring.output):
         _restore(rescoring)
@@ -122,8 +125,8 @@ def _problems(source: str, settings: Settings, output: Path | None) -> list[Prob
         begun = begun_with(output.with_name(f"{output.name}.work"))
         with suppress(OSError, KeyError, ValueError, TypeError, pa.ArrowException):
             begun = json.loads(pq.read_schema(output).metadata[IDENTITY])["problems"]
-    with suppress(InputError):
-        if begun and prompts_digest(earlier := as_released(source, settings.language)) == begun:
+    for earlier in earlier_readings(source, settings.language) if begun else ():
+        if prompts_digest(earlier) == begun:
             return earlier
     return read_source(source, settings)
 

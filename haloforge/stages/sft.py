@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
 from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -116,21 +117,25 @@ def inputs_of(settings: Settings, output: Path) -> Inputs:
     with suppress(KeyError, InputError):
         stored = stored_identity(output)
         begun = stored["data"], stored.get("validation", digest_of([]))
-        earlier = (read_inputs(settings, beside, keep_empty=True) for beside in (True, False))
+        ways = {"format_3": True}, {"keep_empty": True}, {"keep_empty": True, "beside": False}
+        earlier = (read_inputs(settings, **way) for way in ways)
         for each in chain([inputs], earlier):
             if begun == (digest_of(each[0]), digest_of(each[1])):
                 return each
     return inputs
 
 
-def read_inputs(settings: Settings, beside: bool = True, keep_empty: bool = False) -> Inputs:
+def read_inputs(
+    settings: Settings, beside: bool = True, keep_empty: bool = False, format_3: bool = False
+) -> Inputs:
     """The conversations to train on, those held out, and the training settings (see `read_sft` for
-    `beside` and `keep_empty`)."""
+    the other arguments)."""
     chosen, defaults = settings.sft, (settings.language, settings.system)
-    rows = read_sft(chosen.data, *defaults, chosen.difficulty, chosen.limit, beside, keep_empty)
+    read = partial(read_sft, beside=beside, keep_empty=keep_empty, format_3=format_3)
+    rows = read(chosen.data, *defaults, chosen.difficulty, chosen.limit)
     held_out: Sequence[list[Message]] = []
     if isinstance(chosen.validation, str):
-        held_out = read_sft(chosen.validation, *defaults, beside=beside, keep_empty=keep_empty)
+        held_out = read(chosen.validation, *defaults)
     elif chosen.validation is not None:
         rows, held_out = hold_out(rows, chosen.validation, settings.seed)
     training = settings.train.of_stage(chosen.epochs, chosen.learning_rate)

@@ -25,6 +25,7 @@ from haloforge.stages.pipeline import SUMMARY, pipeline
 from haloforge.store.outputs import Outputs, archive, is_free, never
 from haloforge.store.remote import run_folder
 from haloforge.store.run import identity_of
+from haloforge.tasks.asking import as_format_3
 from haloforge.tasks.measured import problems_to_measure
 from haloforge.tasks.problems import Choice, as_released, choose_problems, prompts_digest
 from haloforge.tasks.sft import read_sft
@@ -157,7 +158,7 @@ def _record(settings: Settings, results: Mapping[str, Result]) -> dict[str, Any]
     }
 
 
-def _settings_digest(settings: Settings, released: bool = False) -> str:
+def _settings_digest(settings: Settings, released: bool = False, format_3: bool = False) -> str:
     """A digest of the settings and data that decide the result, except the seed. If `released`,
     files are read as both releases did."""
     # Neither the number of engines nor what each chooses to generate at once changes an answer.
@@ -178,7 +179,8 @@ def _settings_digest(settings: Settings, released: bool = False) -> str:
 
     def chosen_by(choice: Choice) -> list[Problem]:
         earlier = as_released(choice.prompts, settings.language) if released else None
-        return choose_problems(choice, settings.language, earlier).problems
+        problems = choose_problems(choice, settings.language, earlier).problems
+        return [*map(as_format_3, problems)] if format_3 else problems
 
     is_suite = suite_of(settings.benchmark.prompts) is not None
     measured = problems_to_measure(settings).problems if is_suite else chosen_by(settings.benchmark)
@@ -191,6 +193,7 @@ def _settings_digest(settings: Settings, released: bool = False) -> str:
         tuned.difficulty,
         tuned.limit,
         keep_empty=released,
+        format_3=format_3,
     )
     return digest(json.dumps(identity, sort_keys=True), *map(prompts_digest, problems), *rows)
 
@@ -223,6 +226,8 @@ def _base_digest(settings: Settings) -> str | None:
 
 
 def _is_of_release(made_with: str, settings: Settings) -> bool:
+    if made_with == _settings_digest(settings, format_3=True):
+        return True
     try:
         return made_with == _settings_digest(settings, released=True)
     except InputError:  # the releases could not read these files

@@ -1,14 +1,23 @@
 """Tells the model in which language its answer will be judged."""
 
 import re
+from collections.abc import Callable
 
 from haloforge.languages import LANGUAGES
-from haloforge.schema import Problem
+from haloforge.languages.csharp import MONO_LIMITS
+from haloforge.schema import Limits, Problem
 from haloforge.tasks.task import Task
+from haloforge.verify.toolchains import has_only_mono
 
 DEFAULT_LANGUAGE = "cpp"
-REQUEST = re.compile(r"\n\nAnswer with one \S+ program in a ```\w+ block\.\s*\Z")
-"""Matches what `asked_in` adds."""
+_QUERY = "\n\nAnswer with one SQLite query in a ```sql block."
+_MONO = f"\n\n{MONO_LIMITS}"
+_NOTE = re.compile(rf"(?:{re.escape(_QUERY)}|{re.escape(_MONO)})\Z")
+REQUEST = re.compile(
+    rf"(?:\n\nAnswer with one \S+ (?:program|query) in a ```\w+ block\.|{re.escape(_MONO)})+\s*\Z"
+)
+"""Matches what `asked_in` and `with_language_told` add."""
+_OWN_FORMAT = re.compile(r"```sql(?!\s+(?i:create))|<(?:solution|answer|sql)>")
 _PYTHON_CODE = re.compile(r"\bdef \w+\(|^\s*(?:assert|>>>) ", re.M)
 _OTHER_NAMES = {"go": "golang", "javascript": r"node\.?js|js"}
 
@@ -28,7 +37,32 @@ def asked_in(prompt: str, language: str) -> str:
 
 
 def with_language_told(problem: Problem) -> Problem:
-    """`problem`, with a request for its language if nothing that the model is given names it."""
+    """`problem`, with a request for its language if nothing that the model is given names it. It
+    also asks for a block of SQL, and says what Mono cannot compile if this machine lacks .NET."""
+    problem = _with_language_named(problem)
+    text = Task(problem).prompt.text
+    if problem.prefix or problem.solution_files or _NOTE.search(text):
+        return problem
+    if problem.language == "sql" and not _OWN_FORMAT.search(text):
+        return _with_question(problem, lambda question: question + _QUERY)
+    if problem.language == "csharp" and has_only_mono():
+        return _with_question(problem, lambda question: question + _MONO)
+    return problem
+
+
+def without_note(text: str) -> str:
+    """A question as format 3 has it, without the notes on SQL and on Mono."""
+    return _NOTE.sub("", text)
+
+
+def as_format_3(problem: Problem) -> Problem:
+    """A problem as the runs of format 3 read it."""
+    if problem.sql_benchmark:
+        problem = problem.model_copy(update={"sql_benchmark": None, "limits": Limits()})
+    return problem if problem.prefix else _with_question(problem, without_note)
+
+
+def _with_language_named(problem: Problem) -> Problem:
     language = problem.language or ""
     begun = problem.prefix or problem.answer_start or problem.starter_code.get(language)
     if language not in LANGUAGES or begun or problem.solution_files:
@@ -39,10 +73,14 @@ def with_language_told(problem: Problem) -> Problem:
         task.judge.has_python_tests and _PYTHON_CODE.search(text)
     ):
         return problem
+    return _with_question(problem, lambda question: asked_in(question, language))
+
+
+def _with_question(problem: Problem, change: Callable[[str], str]) -> Problem:
     if problem.messages is None:
-        return problem.model_copy(update={"prompt": asked_in(problem.prompt or "", language)})
+        return problem.model_copy(update={"prompt": change(problem.prompt or "")})
     *before, last = problem.messages
-    asked = {**last, "content": asked_in(last["content"], language)}
+    asked = {**last, "content": change(last["content"])}
     return problem.model_copy(update={"messages": [*before, asked]})
 
 

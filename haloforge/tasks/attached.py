@@ -26,6 +26,9 @@ _SOURCE = re.compile(r"(.*), (?:line|row) \d+")
 _LANGUAGES = {".py": "python", ".rs": "rust", ".go": "go", ".java": "java", ".ts": "typescript"}
 _LANGUAGES |= dict.fromkeys((".js", ".mjs", ".cjs"), "javascript")
 _LANGUAGES |= dict.fromkeys((".cpp", ".cc", ".cxx", ".h", ".hpp"), "cpp") | {".c": "c"}
+SHOWN_SCHEMA = re.compile(r"\AThe SQLite database has this schema:\n\n```sql\n.*?\n```\n\n", re.S)
+QUERY_COLUMNS = ("query", "sql", "SQL", "gold_sql")
+_DATABASE_FILE = re.compile(r"(?i)\.(?:sqlite3?|db3?|sql)\Z")
 _FILES = "Answer with these files, each in a code block after a line with its path: "
 
 
@@ -38,7 +41,20 @@ def implied_judge(row: Mapping[str, Any]) -> str | None:
         return "project"
     tested = row.get("tests") or row.get("test_code")
     is_sql = str(row.get("language") or "sql").lower() in ("sql", "sqlite")
-    return "sql" if row.get("database") and row.get("reference") and is_sql and not tested else None
+    if not (is_sql and not tested and (database := str(row.get("database") or ""))):
+        return None
+    is_database = is_script(database) or _DATABASE_FILE.search(database)
+    return "sql" if row.get("reference") or is_database else None
+
+
+def with_query_as_reference(row: dict[str, Any]) -> dict[str, Any]:
+    """A row with a `database`, whose query is moved to `reference` from a column such as `sql`."""
+    if row.get("reference") or implied_judge(row) != "sql":
+        return row
+    if not (name := next((n for n in QUERY_COLUMNS if isinstance(row.get(n), str)), None)):
+        return row
+    names = {name: "reference", **({} if "prompt" in row else {"question": "prompt"})}
+    return {names.get(key, key): value for key, value in row.items() if key != "reference"}
 
 
 def foreign_columns(row: Mapping[str, Any]) -> set[str]:

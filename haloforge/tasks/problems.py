@@ -1,6 +1,6 @@
 """Reads problems: the bundled sets, and files of problems or of SFT rows."""
 
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
@@ -15,9 +15,9 @@ from haloforge.schema import Problem, digest, digest_of
 from haloforge.store.run import stored_identity
 from haloforge.store.storage import local_path
 from haloforge.tasks.asking import DEFAULT_LANGUAGE as DEFAULT_LANGUAGE
+from haloforge.tasks.asking import as_format_3, with_language_told
 from haloforge.tasks.asking import asked_in as asked_in
 from haloforge.tasks.asking import in_language as in_language
-from haloforge.tasks.asking import with_language_told
 from haloforge.tasks.attached import COMMON_WORDS
 from haloforge.tasks.bundled import STARTER as STARTER
 from haloforge.tasks.bundled import bundled_rows
@@ -130,6 +130,14 @@ def as_released(source: str, language: str | None) -> list[Problem]:
     return list(by_prompt.values())
 
 
+def earlier_readings(source: str, language: str | None) -> Iterator[list[Problem]]:
+    """The problems in `source` as each earlier release that could read them did."""
+    with suppress(InputError):
+        yield as_released(source, language)
+    with suppress(InputError):
+        yield [*map(as_format_3, read_problems(source, language))]
+
+
 def begun_with(*runs: Path | None) -> str | None:
     """The digest of the problems of the first of these `runs` that has begun."""
     digests = (stored_identity(run).get("problems") for run in runs if run)
@@ -182,10 +190,11 @@ def choose_problems(
     `begun` is the digest of the problems of a run that is resumed. If an earlier version began it,
     they are read as that did."""
     if problems is None and begun is not None:
-        with suppress(InputError):
-            earlier = choose_problems(choice, language, as_released(choice.prompts, language))
-            if prompts_digest(earlier.problems) == begun:
-                return earlier
+        for reading in earlier_readings(choice.prompts, language):
+            with suppress(InputError):
+                earlier = choose_problems(choice, language, reading)
+                if prompts_digest(earlier.problems) == begun:
+                    return earlier
     if problems is None:
         problems = read_problems(choice.prompts, language)
     problems = _of_difficulty(problems, choice.difficulty, choice.prompts)

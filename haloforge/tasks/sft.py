@@ -14,6 +14,7 @@ from haloforge.tasks.answered import NoAnswerError as NoAnswerError
 from haloforge.tasks.answered import check_messages as check_messages
 from haloforge.tasks.answered import conversation as conversation
 from haloforge.tasks.answered import reference_conversations as reference_conversations
+from haloforge.tasks.asking import without_note
 from haloforge.tasks.conversations import without_beside
 from haloforge.tasks.forms.adapter import LeftOut
 from haloforge.tasks.forms.own import conversation_in
@@ -34,6 +35,7 @@ def read_sft(
     limit: int | None = None,
     beside: bool = True,
     keep_empty: bool = False,
+    format_3: bool = False,
 ) -> Sequence[list[Message]]:
     """The conversations in `source`: the references of a bundled set such as `starter`, or a file
     of rows; none for None. Rows without a question or an answer are left out, and reported.
@@ -42,8 +44,9 @@ def read_sft(
     assistant's turn, and gets the system prompt `system` if it has none, as in sampling.
     `difficulty` selects problems of a bundled set, `limit` a fixed subset of the conversations.
     Without `beside`, system prompts and reasoning in fields of their own are ignored, as in the
-    first release; with `keep_empty`, rows with an empty turn stay, as in both releases. Raises
-    InputError with file, line and field.
+    first release; with `keep_empty`, rows with an empty turn stay, as in both releases. With
+    `format_3`, questions lack the notes on SQL and Mono. Raises InputError with file, line and
+    field.
     """
     if source is None:
         return []
@@ -59,7 +62,10 @@ def read_sft(
         row, place = stored[index], stored.place(index)
         if keep_empty or not beside:
             return conversation(row if beside else without_beside(row), place)
-        return conversation_in(row, place, language, notes.ignored)
+        turns = conversation_in(row, place, language, notes.ignored)
+        if isinstance(turns, LeftOut) or not format_3:
+            return turns
+        return [{**turn, "content": without_note(turn["content"])} for turn in turns]
 
     for index in range(len(stored)):
         if isinstance(found := read(index), LeftOut):

@@ -30,8 +30,10 @@ from typing import Any
 from haloforge.languages import LANGUAGES
 from haloforge.schema import UNPARSED
 from haloforge.verify.blocks import Block, answer_text, blocks
+from haloforge.verify.choosing import chosen_block
 from haloforge.verify.function.reading import free_names
 from haloforge.verify.likeness import C_FAMILY, guess_language, program_likeness
+from haloforge.verify.queries import query_in
 from haloforge.verify.statements import (
     completed,
     joined,
@@ -128,6 +130,8 @@ def as_it_stands(text: str, language: str | None) -> Extracted | None:
 def extract(completion: str, language: str | None, wanted: Wanted = PROGRAM) -> Extracted | None:
     """The program in `completion`, in `language` if given; None if there is no code."""
     text = answer_text(completion)
+    if language == "sql" and (query := query_in(text)):
+        return Extracted(query, language)
     filled = [block for block in blocks(text) if block.code.strip()]
     if not filled:
         return _unfenced(text, language, wanted)
@@ -135,6 +139,9 @@ def extract(completion: str, language: str | None, wanted: Wanted = PROGRAM) -> 
     known = [
         (replace(b, code=_dedented(b.code, lang, wanted)), lang) for b, lang in known[-MOST_BLOCKS:]
     ]
+    if known and language and not LANGUAGES[language].recognised:
+        best = chosen_block([block for block, _ in known], LANGUAGES[language], wanted.names)
+        return Extracted(best.code, language, best.tag)
     codes = [block.code for block, _ in known]
     if not wanted.names:
         codes = _with_steps(codes, [lang for _, lang in known])

@@ -203,6 +203,8 @@ def _resolved(path: Path) -> Path:
 
 def _folder_of(program: Path) -> Path:
     """The folder in which a program and its files are installed."""
+    if packages := [each for each in program.parents if each.name == "node_modules"]:
+        return packages[-1]  # npm puts a package's dependencies beside it
     return program.parents[1] if program.parent.name == "bin" else program.parent
 
 

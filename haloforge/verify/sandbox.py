@@ -28,6 +28,7 @@ from typing import Any
 
 from haloforge.errors import HaloforgeError, InfraError, ResourceError
 from haloforge.languages.cpp import HEADERS
+from haloforge.languages.csharp import DOTNET, DOTNET_VARIABLES
 from haloforge.schema import PERMISSIONS, Permission, is_inside
 from haloforge.verify import canaries
 from haloforge.verify.box import Box
@@ -154,7 +155,11 @@ class Sandbox:
 
     def require(self, executable: str) -> None:
         """Raises ResourceError if this tier cannot run that runtime."""
-        if executable == MONO and self.guards.landlock and not self.guards.namespaces:
+        if (
+            Path(executable).name in (MONO, DOTNET)
+            and self.guards.landlock
+            and not self.guards.namespaces
+        ):
             raise ResourceError(
                 f"{executable} needs a /proc, which the sandbox tier {self.tier} cannot give it: "
                 f"{INSTALL}, and allow user namespaces"
@@ -224,6 +229,8 @@ class Sandbox:
         killed. `variables` are added to its environment. Raises InfraError if it does not start.
         """
         self.require(executable)
+        if (runtime := Path(executable).name) == DOTNET:  # it keeps each assembly open
+            variables, limits = {**DOTNET_VARIABLES, **variables}, replace(limits, open_files=500)
         if wrong := [n for n in files if n not in (TREE, FIXED_TREE) and not is_inside(n)]:
             raise InfraError(f"a sandbox's file needs a path such as 'src/a.py', not '{wrong[0]}'")
         if not self.guards.limits:
@@ -257,10 +264,10 @@ class Sandbox:
                 "files": {name: indexes[name] for name in contents},
                 "streams": {number: indexes[number] for number in streams},
                 "executable": str(self.places.find(executable)) if executable else "",
-                "maps": executable == MONO,
+                "maps": runtime in (MONO, DOTNET),
                 "into_file": into_file,
                 "variables": dict(variables),
-                **self._guard_settings(limits, len(stdin), into_file, executable == MONO),
+                **self._guard_settings(limits, len(stdin), into_file, runtime == MONO),
             }
             request_file = file(marshal.dumps(request, 2))
             fds = [request_file, status_end, *streams.values(), *contents.values()]

@@ -4,13 +4,16 @@ import functools
 import os
 import re
 import shlex
+import shutil
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from itertools import zip_longest
 from pathlib import Path
 
 from haloforge.errors import InputError, ResourceError
 from haloforge.languages import LANGUAGES
+from haloforge.languages.csharp import DOTNET, DOTNET_VARIABLES
 from haloforge.languages.file import LanguageFile
 from haloforge.languages.language import Compiler, Language
 from haloforge.languages.python import STARTED
@@ -43,6 +46,11 @@ class Toolchain(Compiler):
         if self.from_file:
             return TREE
         return self.source if self.interpreted else "program"
+
+    @property
+    def opens_descriptors(self) -> bool:
+        """Whether its programs open pipes by their names in /dev/fd."""
+        return self.from_file and Path(self.run[0]).name in ("bash", "zsh", "ksh")
 
     def warned(self, compilation: RunResult) -> bool:
         """Whether the compiler warned, or may have in diagnostics that were cut off."""
@@ -86,9 +94,32 @@ def _toolchain(language: Language, compiler: Compiler) -> Toolchain:
     )
 
 
+@functools.cache
+def as_installed(row: Toolchain, places: Places = HERE) -> Toolchain:
+    """`row` with the commands for the compiler that this machine has."""
+
+    def find(program: str) -> Path | None:
+        with suppress(ResourceError):  # reported if the program is needed
+            return places.find(program)
+        return None
+
+    return (
+        replace(row, **vars(row.installed(row, find)) | {"installed": None})
+        if row.installed
+        else row
+    )
+
+
+def has_only_mono() -> bool:
+    """Whether this machine compiles C# with Mono."""
+    row = select(AUTO, "csharp", None)
+    return bool(row and as_installed(row).lacks and shutil.which("mcs"))
+
+
 @functools.lru_cache(maxsize=64)
-def configured(row: Toolchain, files: tuple[LanguageFile, ...]) -> Toolchain:
+def configured(row: Toolchain, files: tuple[LanguageFile, ...], places: Places = HERE) -> Toolchain:
     """`row` as the language `files` of the settings define and extend it. Raises InputError."""
+    row = as_installed(row, places)
     for file in files:
         if file.fence == row.language:
             language = file.language()
@@ -164,9 +195,10 @@ def select(
 @functools.cache
 def version(row: Toolchain, places: Places = HERE) -> str:
     """Name and version, such as `gcc 12.2.0 mold`. Raises ResourceError if it is not installed."""
+    row = as_installed(row, places)
     is_python = row.version[0] == box_python()
     program = places.python or box_python() if is_python else require(row, places)
-    environment = {**os.environ, "PATH": places.path((row.version[0],))}
+    environment = {**os.environ, **DOTNET_VARIABLES, "PATH": places.path((row.version[0],))}
     try:
         text = output_of([program, *row.version[1:]], environment)
     except ResourceError as error:
@@ -179,7 +211,7 @@ def version(row: Toolchain, places: Places = HERE) -> str:
 
 def require(row: Toolchain, places: Places = HERE) -> str:
     """The compiler's path. Raises ResourceError, with a command to install it, if it is missing."""
-    paths = []
+    row, paths = as_installed(row, places), []
     for program in (row.version[0], *row.tools):
         try:
             paths.append(places.find(program))
@@ -194,7 +226,7 @@ def require(row: Toolchain, places: Places = HERE) -> str:
 def programs() -> tuple[str, ...]:
     """The compilers and interpreters that sandboxes may run, besides Python."""
     names = (name for row in toolchains() for name in (row.version[0], *row.tools))
-    return tuple(dict.fromkeys(name for name in names if name != box_python()))
+    return tuple(dict.fromkeys(name for name in (*names, DOTNET) if name != box_python()))
 
 
 def _install(row: Toolchain) -> str:

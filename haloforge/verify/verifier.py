@@ -29,6 +29,7 @@ from haloforge.verify.own import OwnJudge
 from haloforge.verify.own_sources import OwnSource
 from haloforge.verify.pinning import pinned
 from haloforge.verify.project.judge import Project
+from haloforge.verify.proving import prove
 from haloforge.verify.sandbox import BUBBLEWRAP, UNSAFE, Sandbox
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.trivial import defines_nothing
@@ -67,7 +68,7 @@ class Verifier:
 
     `problems` maps problem ids to problems, or is a Ray reference to such a mapping. `own` is the
     custom verifier of the settings, for machines without its file. Raises ResourceError if no
-    sandbox works or a compiler is missing, and InputError for a problem in an unsupported language.
+    sandbox works or a toolchain is missing or broken, and InputError for an unsupported language.
     """
 
     def __init__(
@@ -102,11 +103,13 @@ class Verifier:
         self._workplace(None)  # a node on which the environment does not work refuses to start
         if may_be_cpp:
             self._precompile()
+        self._prove(self.problems.values())
 
     def use(self, problems: Mapping[str, Problem]) -> None:
         """Judges samples of these problems from now on. Raises as the constructor does."""
         if not self.own:
             require_toolchains(self.settings, problems.values())
+        self._prove(problems.values())
         self.problems = problems
 
     def check(self, problem: Problem) -> None:
@@ -114,6 +117,7 @@ class Verifier:
         try:
             [problem] = pinned([problem])
             self._judge_of(problem).check(problem, self._workplace(problem))
+            self._prove([problem])
         except (InputError, ResourceError) as error:
             raise type(error)(f"problem {problem.problem_id}: {error}") from None
 
@@ -126,6 +130,16 @@ class Verifier:
         """Ends the programs that are running."""
         self._workplaces.close()
         self.sandbox.close()
+
+    def _prove(self, problems: Iterable[Problem]) -> None:
+        """Toolchains that only a completion names are proven before it is judged."""
+        settings = self.settings
+        kinds = () if self.own else {(JUDGES[p.judge], p.language) for p in problems}
+        for judge, language in kinds:
+            if not judge.has_files and (
+                row := toolchains.select(settings.verifier, language, None)
+            ):
+                prove(row, self.sandbox, settings, self.cache, judge.appends_tests)
 
     def _judge_of(self, problem: Problem) -> Judge:
         return CustomJudge(self.own) if self.own else JUDGES[problem.judge]
@@ -261,7 +275,9 @@ class Verifier:
         return trial.toolchain, judgement
 
 
-_MISSING = re.compile(r"No module named|No such file or directory|Cannot find module")
+_MISSING = re.compile(
+    r"No module named|No such file or directory|Cannot find module|command not found"
+)
 """A package or header that may be installed by the next time."""
 
 

@@ -1,6 +1,6 @@
 """Verdicts a second of judge `sql` on one core, each for another query, without the cache.
 
-`python -m tests.perf.sql_verdicts`. Prints one line of JSON; the ratio is over 50 a second.
+`python -m tests.perf.sql_verdicts`. Prints one line of JSON; the ratio is over 25 a second.
 """
 
 import json
@@ -14,7 +14,7 @@ from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import Verifier
 from jobs.examples.sql_problems import main as write_problems
 
-NEEDED, SAMPLES = 50, 8
+NEEDED, SAMPLES = 25, 8
 
 
 def main():

@@ -78,7 +78,9 @@ def probes(problem: Problem) -> Iterator[Program]:
         for value in _constants(problem.test_code or ""):
             if (stub := _stub(solution, value)) is not None:
                 yield f"functions that return {ast.unparse(value):.40}", "python", stub
-    elif judge.appends_tests:
+    elif problem.database:
+        yield "a query that returns nothing", "sql", "SELECT 1 WHERE 0"
+    elif judge.appends_tests and problem.language in LANGUAGES:
         language = str(problem.language)
         yield EMPTY, language, LANGUAGES[language].empty
         yield from _stubs_with_braces(problem, language)

@@ -12,13 +12,14 @@ from pydantic import ValidationError
 from haloforge.data.validate.here import AnySession, Here, judge_here
 from haloforge.data.validate.results import Results
 from haloforge.data.validate.rows import Kind, Reporter
+from haloforge.errors import CONSTANT_RESULT
 from haloforge.files.jsonl import first_fault
 from haloforge.files.rows import without_nulls
 from haloforge.files.streams import read_file
 from haloforge.schema import Outcome, Problem
 from haloforge.store.judged import is_solved
 from haloforge.tasks.conversations import own_form, parse_row
-from haloforge.tasks.forms.own import problem_in
+from haloforge.tasks.forms.own import is_public, problem_in
 from haloforge.tasks.task import Task
 from haloforge.verify.references import reference_settings
 from haloforge.verify.toolchains import language_of
@@ -98,7 +99,11 @@ def problems_in(
         return
     rows = chain.from_iterable(read_file(file) for file in files)
     for number, (place, line) in compress(enumerate(rows), wanted):
-        yield number, problem_in(without_nulls(own_form(parse_row(line, place), place)), place)
+        row = parse_row(line, place)
+        yield (
+            number,
+            problem_in(without_nulls(row if is_public(row) else own_form(row, place)), place),
+        )
 
 
 def _first(
@@ -117,7 +122,7 @@ def _fault(sample: dict[str, Any], verdict: dict[str, Any]) -> tuple[Kind, str] 
     if sample["completion"] is not None:
         return Kind.UNJUDGED, sample["completion"]
     outcome = Outcome(verdict["outcome"])
-    if is_solved(outcome):
+    if is_solved(outcome) or verdict["diagnostics"] == CONSTANT_RESULT:  # `find_weak` reports that
         return None
     why = "".join(verdict["diagnostics"].splitlines()[:1])
     if outcome is Outcome.PROBLEM_ERROR:

@@ -10,10 +10,12 @@ from typing import Any, Literal, Self
 from haloforge.errors import InputError
 from haloforge.files.rows import without_nulls
 from haloforge.schema import Message, asked_turns
+from haloforge.tasks.asking import without_note
+from haloforge.tasks.attached import SHOWN_SCHEMA
 from haloforge.tasks.chat import MARKS, ROLES, parse_chatml
 from haloforge.tasks.conversations import instructed, is_pair, own_form, parse_row
 from haloforge.tasks.conversations import text as text_in
-from haloforge.tasks.forms.own import problem_in
+from haloforge.tasks.forms.own import is_public, problem_in
 from haloforge.tasks.keys import digest64
 from haloforge.tasks.problems import is_answered, parse_problem
 from haloforge.tasks.sft import check_messages
@@ -89,6 +91,8 @@ class Checked:
     def text(self) -> str:
         """The text to compare with other rows and benchmarks: all but the system prompt."""
         texts = [turn["content"] for turn in self.turns if turn["role"] != "system"]
+        if self.language == "sql":  # many questions share a schema, and paraphrases share a query
+            return "\n".join(without_note(SHOWN_SCHEMA.sub("", text)) for text in texts)
         return "\n".join([*texts, *(code for _, code in self.solutions if self.asked)])
 
 
@@ -101,6 +105,8 @@ def check_row(line: str, place: str, purpose: Purpose | None) -> Checked:
         return Checked([(Kind.JSON, _reason(error, place))])
     except UnicodeEncodeError:
         return Checked([(Kind.SCHEMA, "half a surrogate pair, no text")])
+    if is_public(row):
+        return _problem(row, place)
     try:
         row = own_form(row, place)
         if is_pair(row):

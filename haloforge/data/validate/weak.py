@@ -13,6 +13,7 @@ from haloforge.data.validate.probes import Program, mutants, probes
 from haloforge.data.validate.references import judge_each, problems_in
 from haloforge.data.validate.results import Results
 from haloforge.data.validate.rows import Kind
+from haloforge.errors import CONSTANT_RESULT
 from haloforge.schema import UNSCORED, Outcome, Problem
 from haloforge.tasks.visible import all_tests_visible
 
@@ -50,7 +51,10 @@ def find_weak(
     for sample, verdict in judge_each(session, "wrong programs", "programs", counts, samples):
         row, name, outcome = sample["index"], verdict["problem_id"], verdict["outcome"]
         _, _, kind, what = sample["sample_id"].split("/", 3)
-        if outcome in UNSCORED:
+        if verdict["diagnostics"] == CONSTANT_RESULT and kind == _PROBE:
+            weak[row] = name
+            found.warn(Kind.WEAK_TESTS, row, f"problem {name}: {CONSTANT_RESULT}")
+        elif outcome in UNSCORED:
             weakness.not_judged += 1
         elif kind == _PROBE:
             weakness.probes += 1

@@ -9,10 +9,10 @@ from haloforge.files.rows import Row
 from haloforge.schema import Message, Problem, asked_turns, digest
 from haloforge.tasks.answered import conversation, reference_conversations
 from haloforge.tasks.asking import DEFAULT_LANGUAGE, in_language, with_language_told
-from haloforge.tasks.attached import COMMON_WORDS, foreign_columns
+from haloforge.tasks.attached import COMMON_WORDS, foreign_columns, with_query_as_reference
 from haloforge.tasks.columns import OWN_ID, REWARDS, may_hold_tests, refuse_misspelt
 from haloforge.tasks.conversations import TOOL, as_pair, is_pair, own_form, unread_columns
-from haloforge.tasks.forms import text_to_sql
+from haloforge.tasks.forms import appended, text_to_sql
 from haloforge.tasks.forms.adapter import Adapted, LeftOut
 from haloforge.tasks.forms.answers import (
     InstructionOptions,
@@ -40,10 +40,16 @@ _READ = {*Problem.model_fields, *COLUMNS, "text"}
 _OF_VERL = {name for shape in SHAPES for name in shape.required | shape.optional}
 
 
+def is_public(row: dict[str, Any]) -> bool:
+    """Whether the row is in the form of a benchmark whose files are read as they are."""
+    return text_to_sql.is_text_to_sql(row) or appended.has_appended_tests(row)
+
+
 def problem_in(row: dict[str, Any], place: str, ignored: set[str] | None = None) -> Problem:
     """The problem in a row of any form; adds the columns that are not read to `ignored`. Raises
     InputError."""
     ignored = set() if ignored is None else ignored
+    row = with_query_as_reference(row)
     try:  # most rows have haloforge's own fields, and are taken as they are
         problem = own_problem(row, place)
     except BrokenCodeError:
@@ -116,6 +122,9 @@ def adapt_own(row: Row, language: str | None, answered: bool) -> Adapted:
     """
     if text_to_sql.is_text_to_sql(row):
         return text_to_sql.adapt(row, text_to_sql.DatabaseOptions())
+    if appended.has_appended_tests(row):
+        return appended.adapt(row)
+    row = Row(with_query_as_reference(row), row.place)
     formed = Row(own_form(row, row.place), row.place)
     adapted = _adapt(formed, language, answered)
     if answered and adapted.conversation == _no_reference(adapted, language):

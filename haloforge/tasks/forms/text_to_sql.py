@@ -10,10 +10,12 @@ from typing import Any
 
 from haloforge.errors import InputError
 from haloforge.files.rows import Row
+from haloforge.tasks.asking import with_language_told
 from haloforge.tasks.attached import folder_of
 from haloforge.tasks.forms.adapter import Adapted, Adapter, Options, shape, solved
 from haloforge.tasks.forms.fields import text
 from haloforge.tasks.parsing import parse_problem
+from haloforge.tasks.sql_protocols import EVALUATORS
 
 _QUERIES = ("query", "SQL")
 _FOLDERS = ("database", "test_database", "databases", "dev_databases", "train_databases", ".")
@@ -33,16 +35,19 @@ def adapt(row: Row, options: DatabaseOptions) -> Adapted:
     """The question on its database, with the gold query as reference and as answer."""
     name, evidence = text(row, "db_id"), text(row, "evidence").strip()
     query = (text(row, "query") or text(row, "SQL")).strip()
-    fields = {
+    fields: dict[str, Any] = {
         "prompt": text(row, "question").strip() + (f"\n\nHint: {evidence}" if evidence else ""),
         "judge": "sql",
         "database": str(_database(name, row.place, options)),
         "reference": {"sql": query},
         "group": name,  # both benchmarks hold out whole databases
         "difficulty": text(row, "difficulty") or None,
+        "sql_benchmark": "spider",
     }
+    if "SQL" in row:
+        fields |= {"sql_benchmark": "bird", "limits": {"wall_s": EVALUATORS["bird"].seconds}}
     problem = parse_problem(fields, row.place)
-    answer = solved(problem.prompt or "", query, "sql")
+    answer = solved(with_language_told(problem).prompt or "", query, "sql")
     return Adapted(problem.model_dump(exclude_defaults=True), answer)
 
 

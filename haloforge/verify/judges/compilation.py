@@ -7,6 +7,7 @@ from haloforge.languages.rust import OPTIMISED
 from haloforge.schema import Outcome
 from haloforge.verify.extract import PLAIN_BUILD, Extracted
 from haloforge.verify.headers import with_header_first, with_own_lines
+from haloforge.verify.judges.descriptors import PRELOADING, descriptor_library
 from haloforge.verify.judges.judgement import Judgement, is_lasting, last_words
 from haloforge.verify.likeness import program_likeness
 from haloforge.verify.limits import MIB, BoxLimits, compile_limits
@@ -14,7 +15,7 @@ from haloforge.verify.process import RunResult
 from haloforge.verify.rewards import silences_warnings
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
-from haloforge.verify.toolchains import Toolchain
+from haloforge.verify.toolchains import Toolchain, as_installed
 from haloforge.verify.trees import built_files, packed
 
 _NOT_COMPILED = RunResult(0, None, False, False, stdout=b"", stderr=b"", wall_ms=0.0)
@@ -57,6 +58,7 @@ def compile_answer(
 ) -> Compilation:
     """Compile in a new sandbox, one at a time per verifier, since each has one core.
     `function_alone` accepts a source without `main`. Raises InfraError if the sandbox fails."""
+    toolchain = as_installed(toolchain, sandbox.places)
     code, command = answer.code, list(toolchain.compile)
     if toolchain.language == "cpp":
         code = with_header_first(code)
@@ -79,6 +81,9 @@ def compile_answer(
         if command:
             executable = toolchain.tools[0] if toolchain.from_file else toolchain.executable
             result = sandbox.run(command, files, b"", limits, executable)
+            if function_alone and toolchain.no_main and toolchain.no_main in result.stderr:
+                command = [word.replace(*toolchain.without_main) for word in command]
+                result = sandbox.run(command, files, b"", limits, executable)
         if result.clean and toolchain.check:
             written = {**files, toolchain.source: answer.code.encode(errors="replace")}
             checked = sandbox.run(toolchain.check, written, b"", limits, toolchain.check[0])
@@ -98,7 +103,8 @@ def compile_answer(
     program = (source if toolchain.interpreted else result.stdout) if result.clean else None
     if toolchain.from_file and program is not None:
         tree = built_files(program, limits.file_mb * MIB) if command else {**files}
-        program = None if tree is None else packed(tree)
+        library = descriptor_library(sandbox) if toolchain.opens_descriptors else {}
+        program = None if tree is None else packed({**tree, **library})
     warnings = toolchain.warned(result) or silences_warnings(answer.code, toolchain.language)
     return Compilation(program, warnings, diagnostics, result.wall_ms, is_lasting(result))
 
@@ -106,6 +112,8 @@ def compile_answer(
 def run_command(toolchain: Toolchain, limits: BoxLimits) -> tuple[list[str], BoxLimits]:
     """The command that runs a program, and `limits` plus the memory of the language's runtime."""
     command = [part.replace("MEMORY_MB", str(limits.memory_mb)) for part in toolchain.run]
+    if toolchain.opens_descriptors:
+        command = [*PRELOADING, *command]
     if toolchain.processes:
         processes = min(limits.processes, toolchain.processes)
         limits = replace(limits, single_process=False, processes=processes)

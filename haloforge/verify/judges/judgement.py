@@ -14,10 +14,12 @@ MACHINE_FAILED = re.compile(
     rb"(?i)killed signal|terminated with signal|terminated program|temporarily unavailable"
     rb"|cannot allocate|out of memory|memory exhausted|allocation failure"
 )
-# The line of standard error that says why a program crashed: Go; Java; Rust; Node and Python.
+# The line of standard error that says why a program crashed: Go; Java; Rust; Node and Python; Lua;
+# Ruby; .NET.
 _CRASH = re.compile(
     r"panic: |fatal error: |Exception in thread |thread '.*' panicked at "
     r"|(?:\w+\.)*\w*(?:Error|Exception)\b"
+    r"|lua[\w.]*: |\w+\.rb:\d+:in |Unhandled exception\. "
 )
 
 

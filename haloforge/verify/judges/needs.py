@@ -21,6 +21,8 @@ MISSING = re.compile(
     r"|(?:cannot find package \"|package )([\w./-]+)(?:\" in| is not in)"  # Go
     r"|(?:crate(?: or module| for)?|unresolved import) `(\w+)"  # Rust
     r"|No module named '(\w+)"  # Python
+    r"|module '([\w.]+)' not found|cannot load such file -- ([\w/]+)"  # Lua and Ruby
+    r"|CS0246: The type or namespace name [`'](\w+)"  # C#
 )
 
 
@@ -42,8 +44,10 @@ def missing_library(output: str, test_code: str) -> str:
     """The library that a compiler or runtime did not find, if the tests import it; else empty."""
     for match in MISSING.finditer(output):
         name = re.escape(match[match.lastindex or 0])
-        imports = rf"^\s*(?:\#\s*include|import|from|use|extern crate)\b[^\n]*(?<![\w:]){name}\b"
-        quoted = rf"(?:\brequire\s*\(|\bfrom|^)\s*['\"]{name}['\"]|\#\[{name}::"
+        imports = (
+            rf"^\s*(?:\#\s*include|import|from|use|using|extern crate)\b[^\n]*(?<![\w:]){name}\b"
+        )
+        quoted = rf"(?:\brequire\s*\(?|\bfrom|^)\s*['\"]{name}['\"]|\#\[{name}::"
         if re.search(f"{imports}|{quoted}", test_code, re.M) and name not in ("super", "std"):
             return match[match.lastindex or 0]
     return ""

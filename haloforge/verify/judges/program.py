@@ -50,7 +50,8 @@ def judge_program(
         toolchain = replace(toolchain, compile=(*toolchain.compile[:-1], build), run=run)
     built = compile_answer(replace(answer, code=source), toolchain, sandbox, settings)
     if built.program is None:
-        return _lacking(built.diagnostics, tests) or built.failed(tests_total=1)
+        given = f"{problem.prelude or ''}\n{tests}"
+        return _lacking(built.diagnostics, given) or built.failed(tests_total=1)
     command, limits = run_command(toolchain, run_limits(settings, problem.limits))
     command[1:1] = toolchain.assertions
     files = {toolchain.program: built.program}
@@ -58,9 +59,12 @@ def judge_program(
     outcome, reason = failure(result) or (Outcome.PASSED, "")
     output = result.stdout + result.stderr
     asserted = FAILED_TEST.search(output) and b"\npanic: " not in output
-    ended = number.encode() in result.stdout
+    # An unclosed here-document, or PHP's `?>`, prints the rest of the source with the number in it.
+    quoted = source[max(0, (at := source.find(number)) - 5) : at + len(number) + 1]
+    ended = number.encode() in result.stdout and quoted.encode(errors="replace") not in output
     # Tests that run to their end may report a failure by their exit status alone.
     reported = ended and result.exit_code is not None and not harnessed
+    reported |= toolchain.from_file and result.exit_code == 1 and not result.stderr  # `set -e`
     if outcome is Outcome.RUNTIME_ERROR and (
         lacking := _lacking(output.decode(errors="replace"), tests)
     ):

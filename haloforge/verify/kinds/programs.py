@@ -1,15 +1,18 @@
 """The judges that run one source file with the toolchain of its language."""
 
+import re
 from abc import abstractmethod
 from collections.abc import Iterable
 from functools import cache, lru_cache, partial
 from importlib import metadata
 
 from haloforge.errors import InputError
+from haloforge.languages import LANGUAGES
 from haloforge.languages.file import LanguageFile
 from haloforge.schema import Outcome, Problem
 from haloforge.store.judged import RIGHT
 from haloforge.verify import toolchains
+from haloforge.verify.choosing import definitions
 from haloforge.verify.extract import PLAIN_BUILD, PROGRAM, Extracted, Wanted, extract, names_called
 from haloforge.verify.given import given_helpers
 from haloforge.verify.judges import Judgement
@@ -19,6 +22,7 @@ from haloforge.verify.judges.stdio import judge_stdio
 from haloforge.verify.judges.tests import judge_tests
 from haloforge.verify.kinds.base import JUDGED_BY, Judge, JudgeContext, Trial
 from haloforge.verify.places import Places
+from haloforge.verify.proving import prove
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.sql.judge import judge_sql
@@ -39,7 +43,8 @@ class ToolchainJudge(Judge):
             return Trial("", [], lambda: unknown)
         if toolchain.name == "gcc" and toolchain.language == "cpp":
             context.precompile_headers()
-        toolchain = toolchains.configured(toolchain, settings.languages)
+        prove(toolchain, place.sandbox, settings, context.cache, self.appends_tests)
+        toolchain = toolchains.configured(toolchain, settings.languages, place.sandbox.places)
         if place.environment:
             toolchain = place.environment.toolchain(toolchain)
         version = toolchains.version(toolchain, place.sandbox.places)
@@ -78,7 +83,9 @@ class ToolchainJudge(Judge):
 
     def check(self, problem: Problem, place: Workplace) -> None:
         if toolchain := toolchains.select(AUTO, problem.language, None):
-            toolchain = toolchains.configured(toolchain, place.settings.languages)
+            toolchain = toolchains.configured(
+                toolchain, place.settings.languages, place.sandbox.places
+            )
             place.sandbox.require(toolchain.executable)
 
     def toolchain(
@@ -92,7 +99,7 @@ class ToolchainJudge(Judge):
             )
         if (toolchain := toolchains.select(verifier, problem.language, None)) is None:
             return None
-        toolchain, language = toolchains.configured(toolchain, files), toolchain.language
+        toolchain, language = toolchains.configured(toolchain, files, places), toolchain.language
         if (self.language == "sql") != (language == "sql"):
             raise InputError(
                 f"{name}: only SQL is judged by judge 'sql', and only by that, with a 'database'"
@@ -181,6 +188,8 @@ class ProgramJudge(CallingJudge):
         return "" if language == problem.language else f"its tests are in {problem.language}"
 
     def _names_called(self, test_code: str, entry_point: str, language: str) -> Iterable[str]:
+        if not LANGUAGES[language].recognised:
+            return {*re.findall(r"\w+", test_code)} - definitions(test_code)
         return lacking(test_code, language)
 
 

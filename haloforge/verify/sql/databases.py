@@ -4,11 +4,13 @@ import functools
 import re
 import shutil
 import sqlite3
+from collections import deque
 from contextlib import closing
 from pathlib import Path
 
 from haloforge.errors import InputError
 from haloforge.files.specs import read_text
+from haloforge.languages.sql_clauses import WORDS, words
 from haloforge.schema import digest
 from haloforge.verify.snapshots import DATABASES, here, is_snapshot, remembered_digest, snapshot
 
@@ -29,6 +31,13 @@ def is_script(database: str) -> bool:
 def address_of(path: Path) -> str:
     """The address by which SQLite opens a file that nothing changes, without locks or journals."""
     return f"{path.absolute().as_uri()}?mode=ro&immutable=1"
+
+
+def opened(address: str, script: str = "") -> sqlite3.Connection:
+    """A connection that can open no other file, after a `script`. Raises sqlite3.Error."""
+    database = sqlite3.connect(address, uri=True, isolation_level=None)
+    _run_script(database, script)
+    return database
 
 
 def database_snapshot(location: str) -> Path:
@@ -67,11 +76,9 @@ def schema_of(database: str) -> str:
 
 @functools.lru_cache(maxsize=256)
 def _schema(database: str) -> str:
-    address = ":memory:" if is_script(database) else address_of(here(database) / FILE)
+    source = (":memory:", database) if is_script(database) else (address_of(here(database) / FILE),)
     try:
-        with closing(sqlite3.connect(address, uri=True, isolation_level=None)) as connection:
-            if is_script(database):
-                _run_script(connection, database)
+        with closing(opened(*source)) as connection:
             statements = [f"{text.strip()};" for (text,) in connection.execute(_SCHEMA)]
     except sqlite3.Error as error:
         raise InputError(f"field 'database': SQLite cannot read it ({error})") from None
@@ -84,4 +91,14 @@ def _run_script(database: sqlite3.Connection, script: str) -> None:
     """A data set's script runs outside the sandbox, so it may open no other file."""
     database.setlimit(sqlite3.SQLITE_LIMIT_ATTACHED, 0)
     database.set_progress_handler(lambda: 1, _MAX_STEPS)
-    database.executescript(script)
+    start = 0
+    for end in (*(word.end() for word in WORDS.finditer(script) if word[0] == ";"), None):
+        statement = script[start:end]
+        try:
+            if end is None or sqlite3.complete_statement(statement):  # a trigger has several
+                deque(database.execute(statement), maxlen=0)
+                start = end or 0
+        except (sqlite3.Error, ValueError) as error:
+            first = next((at for _, at, _ in words(statement)), 0)
+            line = script.count("\n", 0, start + first) + 1
+            raise sqlite3.DatabaseError(f"line {line}: {error}") from None

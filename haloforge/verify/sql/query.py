@@ -1,11 +1,14 @@
-"""Runs one query read-only in a sandbox. It prints the number of columns, then each row, as JSON.
+"""Runs queries read-only in a sandbox, and prints their results as lines of JSON.
 
-It is sent as text, so it can import only the standard library.
+Each result is its rows, followed by an object with the number of columns. The first query must
+succeed. The others are `null` if they fail. It is sent as text, so it can import only the standard
+library.
 """
 
 import json
 import sqlite3
 import sys
+from itertools import islice
 
 INVALID, BROKEN_DATABASE = 3, 4
 """Exit statuses. A query that fails while it runs has 1."""
@@ -15,39 +18,58 @@ _READING = {
     sqlite3.SQLITE_FUNCTION,
     33,  # SQLITE_RECURSIVE
 }
+_READING_PRAGMAS = {
+    *("table_info", "table_xinfo", "table_list", "foreign_key_list"),
+    *("index_info", "index_xinfo", "index_list"),
+    "data_version",  # FTS5 asks for it
+}
+_encode = json.JSONEncoder(default=lambda blob: f"\0{blob.hex()}").encode
 
 
-def _authorize(action: int, table: str | None, *_: str | None) -> int:
-    # The first use of a table-valued function, such as json_each, asks to update the schema.
-    for_function = action == sqlite3.SQLITE_UPDATE and table == "sqlite_master"
-    return sqlite3.SQLITE_OK if action in _READING or for_function else sqlite3.SQLITE_DENY
+def restrict(database: sqlite3.Connection) -> set[str]:
+    """Allows only reading. Returns a set that gets the tables which queries then read."""
+    tables = set()
+
+    def authorize(action: int, name: "str | None", *_: object) -> int:
+        if action == sqlite3.SQLITE_READ:
+            tables.add(str(name).lower())
+        # The first use of a table-valued function, such as json_each, asks to update the schema.
+        for_function = action == sqlite3.SQLITE_UPDATE and name == "sqlite_master"
+        describes = action == sqlite3.SQLITE_PRAGMA and name in _READING_PRAGMAS
+        is_allowed = action in _READING or for_function or describes
+        return sqlite3.SQLITE_OK if is_allowed else sqlite3.SQLITE_DENY
+
+    database.text_factory = lambda text: text.decode(errors="surrogateescape")
+    database.execute("PRAGMA query_only = ON")
+    database.set_authorizer(authorize)
+    return tables
 
 
 def main() -> int:
-    request = json.load(sys.stdin)
-    try:
-        database = sqlite3.connect(request["address"], uri=True, isolation_level=None)
-        database.executescript(request["script"])
-        database.executescript("PRAGMA temp_store = MEMORY; PRAGMA query_only = ON")
-        database.execute("SELECT count(*) FROM sqlite_master")
-    except sqlite3.Error as error:
-        print(error, file=sys.stderr)
-        return BROKEN_DATABASE
-    database.text_factory = lambda text: text.decode(errors="surrogateescape")
-    database.set_authorizer(_authorize)
-    started: list[str] = []
-    database.set_trace_callback(started.append)
-    try:
-        rows = database.execute(request["query"])
-        if rows.description is None:
-            raise sqlite3.Warning("it is not a query")
-        print(len(rows.description))
-        for row in rows:
-            print(json.dumps(row, default=lambda blob: f"\0{blob.hex()}"))
-    except (sqlite3.Error, sqlite3.Warning, ValueError) as error:
-        denied = "not authorized" in str(error) or "authorization denied" in str(error)
-        print("only a query that reads is allowed" if denied else error, file=sys.stderr)
-        return 1 if started and not denied else INVALID
+    for position, (query, address, script, max_rows) in enumerate(json.load(sys.stdin)):
+        try:
+            database = sqlite3.connect(address, uri=True, isolation_level=None)
+            database.executescript(script)
+            database.execute("SELECT count(*) FROM sqlite_master")
+        except sqlite3.Error as error:
+            print(error, file=sys.stderr)
+            return BROKEN_DATABASE
+        tables, started = restrict(database), list[str]()
+        database.set_trace_callback(started.append)
+        try:
+            rows = database.execute(query)
+            if rows.description is None:
+                raise sqlite3.Warning("it is not a query")
+            for row in islice(rows, max_rows):
+                print(_encode(row))
+            print(_encode({"columns": len(rows.description), "tables": sorted(tables)}))
+        except (sqlite3.Error, sqlite3.Warning, ValueError) as error:
+            if position:
+                print("null")
+                continue
+            denied = "not authorized" in str(error) or "authorization denied" in str(error)
+            print("only a query that reads is allowed" if denied else error, file=sys.stderr)
+            return 1 if started and not denied else INVALID
     return 0
 
 

@@ -6,9 +6,13 @@ from contextlib import closing
 
 import pytest
 
+from haloforge.benchmark.scoring import followed
+from haloforge.config import load_settings
 from haloforge.errors import InputError
+from haloforge.tasks.measured import problems_to_measure
 from haloforge.tasks.problems import prompts_digest, read_problems
 from haloforge.tasks.sft import read_sft
+from haloforge.verify.sql.databases import schema_of
 from haloforge.verify.sql.judge import is_ordered
 from tests.support.judging import verify_completion
 from tests.support.projects import judged
@@ -16,6 +20,7 @@ from tests.support.projects import judged
 pytestmark = pytest.mark.compiler
 SCRIPT = """CREATE TABLE pets (name TEXT, age INTEGER, weight REAL);
 INSERT INTO pets VALUES ('Rex', 3, 0.1), ('Tom', 5, 0.2), ('Ada', 3, 0.3), ('Bo', NULL, NULL);"""
+COUNT = "SELECT count(name) FROM pets"
 ENDLESS = "WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n) SELECT %s FROM n"
 
 
@@ -40,7 +45,9 @@ def write_database(path, script=SCRIPT):
         ("SELECT age FROM pets", "SELECT age, name FROM pets", "wrong_answer"),
         ("SELECT age FROM pets", "SELECT age * 1.0 FROM pets", "passed"),
         ("SELECT age FROM pets", "SELECT age || '' FROM pets", "wrong_answer"),
-        ("SELECT sum(weight) FROM pets", "SELECT 0.6", "passed"),
+        ("SELECT sum(weight) FROM pets", "SELECT sum(weight * 3) / 3 FROM pets", "passed"),
+        ("SELECT sum(weight) FROM pets", "SELECT 0.6", "wrong_answer"),
+        ("SELECT 0.1 + 0.2 - 0.3", "SELECT 0.1 - 0.3 + 0.2", "passed"),
         ("SELECT 1", "SELECT value FROM json_each('[1]')", "passed"),
         ("SELECT x'00'", "SELECT '00'", "wrong_answer"),
         ("SELECT 1", "SELECT nothing FROM pets", "compile_error"),
@@ -108,10 +115,19 @@ def test_the_files_of_spider_and_bird_are_read_as_they_are(folder, row, tmp_path
     [problem] = read_problems(str(source))
     assert problem.prompt.count("CREATE TABLE pets") == 1 and "INSERT" not in problem.prompt
     assert ("Hint: Count rows." in problem.prompt) == ("evidence" in row)
-    assert verify_completion(problem, "SELECT 4")["outcome"] == "passed"
+    assert verify_completion(problem, COUNT)["outcome"] == "passed"
     [[question, answer]] = read_sft(str(source))
     assert question["content"] == problem.prompt
     assert verify_completion(problem, answer["content"])["outcome"] == "passed"
+    assert problem.prompt.endswith("query in a ```sql block.")
+    assert problem.limits.wall_s == (30 if "evidence" in row else None)
+    for protocol, outcome in (("official", "passed"), ("own", "wrong_answer")):
+        settings = load_settings(
+            None, {"benchmark.prompts": str(source), "benchmark.protocol": protocol}
+        )
+        [measured] = problems_to_measure(settings).problems
+        assert verify_completion(measured, "SELECT 4")["outcome"] == outcome
+        assert followed(settings, [measured]).name == protocol
 
 
 def test_a_run_is_identified_by_the_content_of_its_database(tmp_path):
@@ -133,7 +149,7 @@ def test_a_run_is_identified_by_the_content_of_its_database(tmp_path):
     )
     assert prompts_digest(first) == prompts_digest(moved) != prompts_digest(other)
     (tmp_path / "a" / "pets.sql").unlink()
-    assert verify_completion(first[0], "SELECT 4")["outcome"] == "passed"
+    assert verify_completion(first[0], COUNT)["outcome"] == "passed"
     with pytest.raises(InputError, match=r"pets\.sql: expected a SQLite file or a script"):
         read("d", f"{SCRIPT} ATTACH '{tmp_path}/x.db' AS x;")
 
@@ -142,4 +158,20 @@ def test_what_a_write_ahead_log_holds_is_part_of_the_database(tmp_path):
     with closing(sqlite3.connect(tmp_path / "open.db")) as database:
         database.executescript(f"PRAGMA journal_mode = WAL; {SCRIPT}")
         fields = {"database": str(tmp_path / "open.db"), "reference": "SELECT count(*) FROM pets"}
-        assert judged(fields, "SELECT 4")["outcome"] == "passed"
+        assert judged(fields | {"comparison": "bird"}, "SELECT 4")["outcome"] == "passed"
+
+
+def test_a_query_in_another_column_is_read_and_a_missing_one_is_refused(tmp_path):
+    row = {"question": "How many?", "database": SCRIPT, "sql": COUNT}
+    (source := tmp_path / "rows.jsonl").write_text(json.dumps(row))
+    assert read_problems(str(source))[0].test_code == COUNT
+    source.write_text(json.dumps({"prompt": "How many?", "database": SCRIPT, "reference": ""}))
+    with pytest.raises(InputError, match="a query in 'reference'"):
+        read_problems(str(source))
+
+
+@pytest.mark.parametrize("fault", ["INSERT pets;", "SELECT '\0';"])
+def test_an_error_in_a_script_names_its_line(fault):
+    trigger = "CREATE TRIGGER t AFTER DELETE ON pets BEGIN SELECT ';'; END;"
+    with pytest.raises(InputError, match="line 4: "):
+        schema_of(f"{SCRIPT}\n{trigger} -- it's fine;\n{fault}")

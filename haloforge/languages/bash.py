@@ -1,0 +1,26 @@
+"""Bash, whose commands are in `bash.yaml`."""
+
+import re
+from dataclasses import replace
+
+from haloforge.languages.file import shipped
+
+# An alias applies when a line is read, so only the tests' own `exit` prints the number.
+_TESTS = """
+trap - EXIT ERR DEBUG RETURN
+haloforge_end() { set -- "${1:-$?}"; ((BASH_SUBSHELL)) || echo %s; builtin exit "$1"; }
+shopt -s expand_aliases
+alias exit=haloforge_end
+%s
+haloforge_end
+"""
+_CLOSED = re.compile(r"(?m)^\}|\A\s*+\w++ ?\(\) ?\{.*; *\}$")
+
+
+def _with_tests(code: str, tests: str, number: str) -> str:
+    if tests.lstrip().startswith("}"):
+        code, tests = code if _CLOSED.search(code) else f"{code}\n}}", tests.lstrip()[1:]
+    return f"{code}\n{_TESTS % (number, tests)}"
+
+
+BASH = replace(shipped("bash"), with_tests=_with_tests, empty="true\n", multipl_e=("sh",))

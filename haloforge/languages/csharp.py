@@ -1,0 +1,154 @@
+"""C#, with .NET if its SDK is installed, and else with Mono, as `csharp.yaml` describes."""
+
+import json
+import re
+from dataclasses import replace
+from pathlib import Path
+
+from haloforge.languages.file import BUILD, shipped
+from haloforge.languages.language import Compiler, Find, hides
+
+DOTNET = "dotnet"
+DOTNET_VARIABLES = {
+    "DOTNET_EnableDiagnostics": "0",  # it would open a socket
+    "DOTNET_EnableWriteXorExecute": "0",  # it needs memfd_create
+    "DOTNET_GCHeapHardLimit": "C0000000",  # with these, it reserves 4 GB of addresses and not 256
+    "DOTNET_GCRegionRange": "100000000",
+    "DOTNET_GCgen0size": "2000000",  # by default it grows with the processor's cache
+    "DOTNET_gcServer": "0",
+    "DOTNET_PROCESSOR_COUNT": "2",
+    "DOTNET_SYSTEM_GLOBALIZATION_INVARIANT": "1",
+}
+"""What .NET needs to start in a sandbox. The numbers are hexadecimal."""
+MONO_LIMITS = (
+    "The compiler is Mono's mcs, so write C# 6, with all code in a class. Do not use local "
+    "functions, assignments to tuples, records, switch expressions, ranges or the `!` suffix."
+)
+_IMPLICIT = ("", ".Collections.Generic", ".IO", ".Linq", ".Threading", ".Threading.Tasks")
+"""The namespaces below System that a new .NET project imports."""
+_USING = re.compile(r"(?m)^[ \t]{0,8}using +(?:static +)?[\w.]+ *(?:=[^;\n(]*)?;")
+_MAIN = re.compile(r"\b(void|int|Task|Task<int>)\s+(Main)\s*\(\s*(\))?")
+_STATIC = re.compile(r"\bstatic\s[^;{}=]{1,200}?\b(\w+)\s*(?:<[\w, ]{1,50}>)?\(")
+# A failed Debug.Assert would only be logged by Mono, and would abort .NET.
+_LISTENER = """
+class HaloforgeListener : TraceListener {
+  public static void Start() {
+    Trace.Listeners.Clear();
+    Trace.Listeners.Add(new HaloforgeListener());
+  }
+  public override void Write(string text) {}
+  public override void WriteLine(string text) {}
+  public override void Fail(string text, string detail) {
+    Console.Error.WriteLine("Assertion failed " + text);
+    Environment.Exit(1);
+  }
+  public static int End(int status) {
+    using (var output = new System.IO.StreamWriter(Console.OpenStandardOutput()))
+      output.WriteLine("%s");
+    return status;
+  }
+}
+"""
+
+
+def _installed(mono: Compiler, find: Find) -> Compiler:
+    """Calls Roslyn directly, since `dotnet build` takes seconds and wants a network."""
+    dotnet = find(DOTNET)
+    compiler = _newest(dotnet, "sdk/*/Roslyn/bincore/csc.dll")
+    libraries = _newest(dotnet, "packs/Microsoft.NETCore.App.Ref/*/ref/net*")
+    if not (compiler and libraries):
+        return replace(mono, lacks="the .NET SDK: Mono rejects or miscompiles C# after version 6")
+    framework = {"name": "Microsoft.NETCore.App", "version": f"{libraries.name[3:]}.0"}
+    runtime = {"runtimeOptions": {"framework": framework, "rollForward": "Major"}}
+    options = "-nologo -noconfig -optimize+ -unsafe -nullable:annotations -parallel- -out:main.exe"
+    return replace(
+        mono,
+        package="",
+        version=(DOTNET, str(compiler), "-version"),
+        compile=(*BUILD, DOTNET, str(compiler), *options.split(), "-target:exe", "@build.rsp"),
+        run=(DOTNET, "main.exe"),
+        executable=DOTNET,
+        tools=(DOTNET,),
+        files=(
+            ("build.rsp", "".join(f'-r:"{p}"\n' for p in sorted(libraries.glob("*.dll"))) + "*.cs"),
+            ("usings.cs", "".join(f"global using System{name};\n" for name in _IMPLICIT)),
+            ("main.runtimeconfig.json", json.dumps(runtime)),
+        ),
+    )
+
+
+def _newest(dotnet: Path | None, pattern: str) -> Path | None:
+    found = dotnet.parent.glob(pattern) if dotnet else ()
+    return max(found, key=lambda path: [*map(int, re.findall(r"\d+", str(path)))], default=None)
+
+
+def _one_file(code: str) -> str:
+    usings = dict.fromkeys(map(str.strip, _USING.findall(code)))
+    return "\n".join([*usings, _USING.sub("", code)])
+
+
+def _with_tests(code: str, tests: str, number: str) -> str:
+    """The tests are classes, top-level statements, or the rest of the answer's class."""
+    code = CSHARP.replaced(code, r"\bMain(?=\s*\()", "UnusedMain")
+    if tests.lstrip().startswith("}"):
+        tests = tests.lstrip()[1:]
+    code += "\n}" * CSHARP.open_braces(code)
+    if not _MAIN.search(CSHARP.masked(tests)):
+        source = f"HaloforgeListener.Start();\n{tests}\nHaloforgeListener.End(0);\n{code}"
+    else:
+        tests = _with_new_main(tests)
+        is_whole = CSHARP.open_braces(tests) == 0 and _has_class(tests)
+        source = f"{code}\n{tests}" if is_whole else _in_class(code, tests)
+    source = f"using System;\nusing System.Diagnostics;\n{source}{_LISTENER % number}"
+    return f"#define DEBUG\n#define TRACE\n{_one_file(source)}"
+
+
+def _has_class(code: str) -> bool:
+    return re.search(r"\b(?:class|namespace)\s", CSHARP.masked(code).partition("(")[0]) is not None
+
+
+def _with_new_main(tests: str) -> str:
+    main = CSHARP.main_of(tests)
+    call = f"TestsMain({'' if main[3] else 'words'})"
+    call += ".GetAwaiter().GetResult()" if "Task" in main[1] else ""
+    status = f"int status = {call};" if "int" in main[1] else f"{call}; int status = 0;"
+    body = f"HaloforgeListener.Start(); {status} return HaloforgeListener.End(status);"
+    renamed = f"{tests[: main.start(2)]}Tests{tests[main.start(2) :]}"
+    return _before_member(renamed, main.start(), f"static int Main(string[] words) {{ {body} }}")
+
+
+def _in_class(code: str, tests: str) -> str:
+    """Puts the tests' members beside the first method that they call."""
+    for _ in range(-CSHARP.open_braces(tests)):
+        tests = tests[: CSHARP.masked(tests).rindex("}")]
+    bare, called = CSHARP.masked(code), {*re.findall(r"\w+", tests)}
+    at = next((each.start() for each in _STATIC.finditer(bare) if each[1] in called), 0)
+    if CSHARP.open_braces(code[:at]) > 0:
+        return _before_member(code, at, tests)
+    return f"class Tests {{\n{code}\n{tests}\n}}"
+
+
+def _before_member(code: str, position: int, text: str) -> str:
+    at = max(map(CSHARP.masked(code)[:position].rfind, "{};")) + 1
+    return f"{code[:at]}\n{text}\n{code[at:]}"
+
+
+_FILE = shipped("csharp")
+CSHARP = replace(
+    _FILE,
+    compilers=(
+        replace(
+            _FILE.compilers[0],
+            installed=_installed,
+            no_main=b"error CS5001",
+            without_main=("-target:exe", "-target:library"),
+        ),
+    ),
+    in_class=True,
+    hidden=hides(r'@"[^"]*+"?'),
+    main=_MAIN,
+    one_file=_one_file,
+    with_tests=_with_tests,
+    empty="class Nothing {}\n",
+    multipl_e=("cs",),
+)

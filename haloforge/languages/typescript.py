@@ -1,0 +1,66 @@
+"""TypeScript, whose commands in `typescript.yaml` are adapted to the installed compiler."""
+
+import re
+from dataclasses import replace
+from pathlib import Path
+
+from haloforge.languages.file import BUILD, shipped
+from haloforge.languages.javascript import JAVASCRIPT
+from haloforge.languages.javascript_tests import watched
+from haloforge.languages.language import Compiler, Find
+
+# Top-level `await` and `import.meta` need an ES module, in which programs may still call `require`.
+_BUILD = """
+if ! errors=$("$@" main.ts); then
+  case $errors in *TS1309*|*TS1378*|*TS1432*|*TS1470*) ;; *) echo "$errors" >&2; exit 1;; esac
+  mv main.ts main.mts && "$@" main.mts >&2 || exit 1
+  echo 'globalThis.require = require; import("./main.mjs");' > main.js
+fi
+tar -cf - .
+"""
+_LIBRARIES = (
+    "/usr/local/lib/haloforge/node_modules",
+    "/usr/local/lib/node_modules",
+    "/usr/share/nodejs",
+)
+_DECLARATION = re.compile(r"(?m)^declare (?:var|const|let|function) [^\n{]*$")
+
+
+def _installed(compiler: Compiler, find: Find) -> Compiler:
+    if not ((tsc := find("tsc")) and (node := find("node"))):
+        return compiler
+    package = tsc.parents[1]
+    # From version 7 on, `tsc` starts a native program, which finds its files by /proc/self/exe.
+    inner = (package / "node_modules", package.parent)
+    native = (
+        path for each in inner for path in each.glob("@typescript/typescript-linux-*/lib/tsc")
+    )
+    program = str(next(native, "tsc"))
+    folders = (package.parent, *map(Path, _LIBRARIES), node.parents[1] / "lib/node_modules")
+    types = next(filter(Path.is_file, (each / "@types/node/index.d.ts" for each in folders)), None)
+    options = compiler.compile[len(BUILD) + 1 :]
+    if types:
+        options = (*options[:-1], "--typeRoots", str(types.parents[1]), "--types", "node")
+    return replace(
+        compiler,
+        compile=("/bin/sh", "-c", _BUILD, "compile", program, *options),
+        tools=(program, "node"),
+        lacks="" if types else "@types/node: input has the type any, which some programs reject",
+    )
+
+
+def _with_tests(code: str, tests: str, number: str) -> str:
+    """The watcher is JavaScript, which the compiler is not to check."""
+    watcher, tests = watched(_DECLARATION.sub("", tests), number, JAVASCRIPT.tokens)
+    return f"{code}\n;const $watch: any = eval({f'{watcher}$watch'!r});\n{tests}"
+
+
+_FILE = shipped("typescript")
+TYPESCRIPT = replace(
+    _FILE,
+    compilers=(replace(_FILE.compilers[0], installed=_installed),),
+    hidden=JAVASCRIPT.hidden,
+    with_tests=_with_tests,
+    empty="let nothing;\n",
+    multipl_e=("ts",),
+)

@@ -1,0 +1,73 @@
+"""The rows of MultiPL-E, McEval (Chai et al. 2024) and MBXP (Athiwaratkun et al. 2023).
+
+Each has the beginning of a program in `prompt`, and tests that are appended to the whole of it.
+"""
+
+import re
+from collections.abc import Mapping
+from typing import Any
+
+from haloforge.files.rows import Row
+from haloforge.languages import LANGUAGES
+from haloforge.tasks.asking import with_language_told
+from haloforge.tasks.forms.adapter import Adapted, solved
+from haloforge.tasks.forms.fields import text, unpacked
+from haloforge.tasks.parsing import parse_problem
+from haloforge.verify.toolchains import language_of
+
+_MULTIPL_E = {"name", "language", "prompt", "tests", "stop_tokens"}
+_COMPLETED = {"task_id", "prompt", "test", "entry_point"}
+_NAMES = {"rb": "ruby", "pl": "perl", "jl": "julia", "rkt": "racket", "ml": "ocaml"}
+_NAMES |= {"hs": "haskell", "clj": "clojure", "go_test.go": "go"}
+_IMPORT = re.compile(r"(?m)^ ?(?:#include|using|import|from [\w.]+ import|require) ?[\w<'\"*{].*")
+_LIMITS = {"wall_s": 15}
+
+
+def has_appended_tests(row: Mapping[str, Any]) -> bool:
+    is_mceval = {"instruction", "signature"} <= row.keys() and "/" in str(row.get("task_id"))
+    is_mbxp = "description" in row and row.get("language") not in (None, "python")
+    return row.keys() >= _MULTIPL_E or (row.keys() >= _COMPLETED and (is_mceval or is_mbxp))
+
+
+def adapt(row: Row) -> Adapted:
+    """A text to continue for MultiPL-E, which has stop strings, and a question for the others."""
+    name = (text(row, "language") or text(row, "task_id").partition("/")[0]).lower()
+    language = language_of(name) or _NAMES.get(name, name.replace(" ", "-"))
+    fields = _continued(row) if "stop_tokens" in row else _asked(row, language)
+    judge = "function" if language == "python" else "program"
+    problem = parse_problem(
+        {**fields, "language": language, "judge": judge, "limits": _LIMITS}, row.place
+    )
+    question = with_language_told(problem).prompt or ""
+    answer = solved(question, problem.reference.get(language, ""), language)
+    return Adapted(problem.model_dump(exclude_defaults=True), answer)
+
+
+def _continued(row: Row) -> dict[str, Any]:
+    return {
+        "problem_id": row["name"],
+        "prefix": row["prompt"],
+        "stop": unpacked(row, "stop_tokens"),
+        "test_code": row["tests"],
+    }
+
+
+def _asked(row: Row, language: str) -> dict[str, Any]:
+    start, solution = text(row, "prompt"), text(row, "canonical_solution")
+    request = (
+        f"Complete this code, and answer with all of it:\n\n```{language}\n{start.strip()}\n```"
+    )
+    reference = f"{start}\n{solution}"
+    if (known := LANGUAGES.get(language)) and known.in_class:  # the tests would close the class
+        reference += "\n}" * known.open_braces(reference)
+    # McEval's instruction does not show the imports, which the tests may need.
+    needs_imports = language in ("c", "cpp", "csharp", "java", "python")
+    imports = "\n".join(map(str.strip, _IMPORT.findall(start))) if needs_imports else ""
+    return {
+        "problem_id": row["task_id"],
+        "prompt": text(row, "instruction") or request,
+        "prelude": imports or None,
+        "test_code": row["test"],
+        "reference": {language: reference} if solution.strip() else {},
+        "difficulty": text(row, "level") or None,
+    }

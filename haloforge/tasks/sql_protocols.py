@@ -1,0 +1,33 @@
+"""Lets a benchmark judge the rows of Spider and BIRD as their own evaluators do."""
+
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from haloforge.schema import Problem
+
+
+class Evaluator(NamedTuple):
+    title: str
+    seconds: int
+    """Its time limit for a query."""
+
+
+EVALUATORS = {
+    "spider": Evaluator("Spider's execution accuracy (test-suite-sql-eval, on one database)", 60),
+    "bird": Evaluator("BIRD's execution accuracy (equal sets of rows)", 30),
+}
+
+
+def with_official_rule(problem: Problem) -> Problem:
+    """`problem` with the comparison and time limit of its `sql_benchmark`, if it has one."""
+    if not problem.sql_benchmark or problem.comparison in EVALUATORS:
+        return problem
+    wall_s = problem.limits.wall_s or float(EVALUATORS[problem.sql_benchmark].seconds)
+    limits = problem.limits.model_copy(update={"wall_s": wall_s})
+    return problem.model_copy(update={"comparison": problem.sql_benchmark, "limits": limits})
+
+
+def evaluators_of(problems: Iterable[Problem]) -> str:
+    """The official rules that judge these problems, in words."""
+    used = {problem.comparison for problem in problems}
+    return " and ".join(each.title for name, each in EVALUATORS.items() if name in used)

@@ -1,0 +1,191 @@
+"""Fills a database's schema with a few random rows that resemble its own.
+
+Right queries rely on facts that no schema declares: that names are unique, or that each team has a
+player. So what holds in the sampled rows holds here too, as far as the `freedom` allows.
+"""
+
+import re
+import sqlite3
+from collections.abc import Sequence
+from enum import IntEnum
+from random import Random
+from typing import Any
+
+from haloforge.verify.sql.conditions import Conditions
+from haloforge.verify.sql.profile import Column, Link, Profile, quoted
+
+_FEWEST_ROWS, _MOST_ROWS, _MOST_COUNTED = 5, 16, 300
+
+
+class Freedom(IntEnum):
+    """Which values may repeat although they are unique in the sampled rows."""
+
+    NONE, FOREIGN_KEYS, ALL = range(3)
+
+
+class Filling:
+    def __init__(
+        self, profile: Profile, wanted: Conditions, random: Random, freedom: Freedom
+    ) -> None:
+        self._profile, self._random, self._freedom = profile, random, freedom
+        self._links: dict[Column, Link] = {}
+        for link in (*profile.declared, *profile.implied, *wanted.links):
+            is_cycle = any(self._root(parent) in link.columns for parent in link.parents)
+            if not is_cycle and self._links.keys().isdisjoint(link.columns):
+                self._links |= dict.fromkeys(link.columns, link)
+        self._planted: dict[Column, list[Any]] = {}
+        for column, values in wanted.values.items():
+            for value in values:
+                target = column if value is None else self._root(column)
+                self._planted.setdefault(target, []).append(value)
+        self._counted = max((n for n in wanted.counts if 0 < n <= _MOST_COUNTED), default=0)
+        self._mixes_rows = random.random() < 0.7
+        self._sizes: dict[str, int] = {}
+        self._picks: dict[object, list[Any]] = {}
+        self._values: dict[Column, list[Any]] = {}
+
+    def write(self, database: sqlite3.Connection) -> None:
+        """Inserts the rows. Those that break a constraint are dropped, with their children."""
+        for table in self._profile.tables.values():
+            columns = [*table.values()]
+            rows = [*zip(*map(self._column, columns), strict=True)]
+            self._random.shuffle(rows)
+            marks = ", ".join("?" * len(columns))
+            target = f"{quoted(columns[0].table)} ({_names(columns)})"
+            database.executemany(f"INSERT OR IGNORE INTO {target} VALUES ({marks})", rows)
+        changes = None
+        while changes != (changes := database.total_changes):
+            for own, parents in dict.fromkeys([*self._links.values(), *self._profile.declared]):
+                database.execute(
+                    f"DELETE FROM {quoted(own[0].table)} WHERE {quoted(own[0].name)} NOT NULL AND "
+                    f"({_names(own)}) NOT IN (SELECT {_names(parents)} "
+                    f"FROM {quoted(parents[0].table)} WHERE {quoted(parents[0].name)} NOT NULL)"
+                )
+
+    def _root(self, column: Column) -> Column:
+        while link := self._links.get(column):
+            column = link.parents[link.columns.index(column)]
+        return column
+
+    def _is_unique(self, column: Column) -> bool:
+        may_repeat = self._freedom is Freedom.ALL
+        if column in self._links:
+            may_repeat = self._freedom > Freedom.NONE or column.is_invented
+        return column.is_key or (column.looks_unique and not may_repeat)
+
+    def _has_every_parent(self, link: Link) -> bool:
+        own, parent = link.columns[0], link.parents[0]
+        return not (self._freedom or own.is_invented) and parent.texts <= own.texts
+
+    def _size(self, table: str) -> int:
+        if table not in self._sizes:
+            size = self._random.randint(_FEWEST_ROWS, _MOST_ROWS)
+            size = self._sizes[table] = size + self._random.randint(0, 4 * self._counted)
+            most = []
+            for column, link in self._links.items():
+                if column.table == table != link.parents[0].table:
+                    parents, has_all = (
+                        self._size(link.parents[0].table),
+                        self._has_every_parent(link),
+                    )
+                    size = max(size, parents * 3 // 2) if has_all else size
+                    most += [max(1, parents - (not has_all))] * self._is_unique(column)
+            self._sizes[table] = min([size, *most])
+        return self._sizes[table]
+
+    def _column(self, column: Column) -> list[Any]:
+        if column not in self._values:
+            if link := self._links.get(column):
+                parents = self._column(link.parents[link.columns.index(column)])
+                values = [None if at is None else parents[at] for at in self._parent_rows(link)]
+            else:
+                values = [column.values[at] for at in self._sampled_rows(column)]
+            self._plant(column, values)
+            self._values[column] = (
+                _distinct(values) if self._is_unique(column) and not link else values
+            )
+        return self._values[column]
+
+    def _sampled_rows(self, column: Column) -> list[int]:
+        """Columns are sampled apart, or as whole rows. A row's names and codes always stay
+        together, since a query may find it by any of them."""
+        is_apart = self._mixes_rows and not self._names_rows(column)
+        key, random = column if is_apart else column.table, self._random
+        if key not in self._picks:
+            size = different = self._size(column.table)
+            if is_apart and not self._is_unique(column):
+                different = random.randint(2, _MOST_ROWS)
+            stored = len(column.values)
+            half = (stored + 1) // 2  # or the extremes of a small table would never change
+            rows = random.sample(range(stored), min(different, size, half))
+            named = [
+                each.values.index(value)
+                for each, values in self._planted.items()
+                if each.table == key and self._names_rows(each)
+                for value in values
+                if value in each.values
+            ]
+            rows = [*dict.fromkeys([*named, *rows])][:size]
+            self._picks[key] = rows + random.choices(rows, k=size - len(rows))
+        return self._picks[key]
+
+    def _names_rows(self, column: Column) -> bool:
+        return column.is_text and column not in self._links and self._is_unique(column)
+
+    def _parent_rows(self, link: Link) -> list[Any]:
+        """The first parents get the most children, since they have the planted values."""
+        if link not in self._picks:
+            own, random = link.columns[0], self._random
+            size, parents = self._size(own.table), range(self._size(link.parents[0].table))
+            rows: list[Any]
+            if own.table == link.parents[0].table:  # recursive queries need a tree
+                is_optional = own.is_invented or None in own.values
+                rows = [None if is_optional else 0, *map(random.randrange, range(1, size))]
+            else:
+                is_spread = self._is_unique(own) or self._has_every_parent(link)
+                rows = random.sample(parents, min(size, len(parents))) if is_spread else []
+                weights = [(at + 1) ** -1.3 for at in parents]
+                rows += random.choices(parents, weights, k=size - len(rows))
+                if None in own.values:
+                    rows[-1] = None
+            self._picks[link] = rows
+        return self._picks[link]
+
+    def _plant(self, column: Column, values: list[Any]) -> None:
+        """Wanted values mostly go to the first rows, so that some rows meet all conditions."""
+        planted = [*dict.fromkeys(self._planted.get(column, ()))][: len(values)]
+        if not planted or (self._names_rows(column) and {*planted} <= {*values}):
+            return
+        random = self._random
+        random.shuffle(planted)
+        if not self._is_unique(column):
+            share = random.uniform(0.1, 0.6)
+            values[:] = [random.choice(planted) if random.random() < share else v for v in values]
+        start = int(len(planted) < len(values) and random.random() < 0.25)
+        values[start : start + len(planted)] = planted
+
+
+def _names(columns: Sequence[Column]) -> str:
+    return ", ".join(quoted(column.name) for column in columns)
+
+
+def _distinct(values: list[Any]) -> list[Any]:
+    """`values`, with a similar value in place of each repetition."""
+    seen, distinct = set(), []
+    for original in values:
+        value, step = original, 0
+        while value is not None and str(value) in seen:
+            value = _similar(original, step := step + 1)
+        seen.add(str(value))
+        distinct.append(value)
+    return distinct
+
+
+def _similar(value: Any, step: int) -> Any:
+    if isinstance(value, bytes):
+        return b"%s%d" % (value, step)
+    if not isinstance(value, str):
+        return value + step if abs(value) < 2**52 else step
+    if number := re.search(r"\d{1,9}", value):  # a date stays a date
+        return value.replace(number[0], str(int(number[0]) + step).zfill(len(number[0])), 1)
+    return f"{value[:1]}{step}{value[1:]}"

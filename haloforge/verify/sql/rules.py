@@ -1,0 +1,147 @@
+"""When a query's result counts as the reference's: for the reward, for Spider and for BIRD."""
+
+import functools
+import re
+from abc import ABC, abstractmethod
+from collections import Counter
+from collections.abc import Sequence
+
+from haloforge.errors import CONSTANT_RESULT, ProblemFaultError
+from haloforge.languages import sql_clauses as clauses
+from haloforge.verify.process import RunResult
+from haloforge.verify.sql.running import Runner, tables_of
+from haloforge.verify.sql.tables import Ranking, Row, Table, fits
+
+_TIED_ROWS = 1000
+"""How far a tie is followed beyond the reference's LIMIT."""
+_OTHER_ROWS = "returned other rows than expected"
+_NO_DATA = ("sqlite_", "pragma_", "json_")
+
+
+class Rule(ABC):
+    """Judges queries against one reference. Raises ProblemFaultError if that fails."""
+
+    def __init__(self, reference: str, runner: Runner, variations: Sequence[bytes] = ()) -> None:
+        self._reference, self._runner = self._prepared(reference), runner
+        result = runner.reference(self._reference, variations)
+        self._variations, self._expected = variations, tables_of(result)
+        self._output_kb = 2 * len(result.stdout) // 1024
+
+    def run(self, query: str) -> RunResult:
+        return self._runner.run(self._prepared(query), self._variations, self._output_kb)
+
+    def _prepared(self, query: str) -> str:
+        return query
+
+    @abstractmethod
+    def difference(self, found: Sequence[Table]) -> str:
+        """How the results of `run` are wrong, without the expected values. Empty if right."""
+
+
+class Bird(Rule):
+    """BIRD's execution accuracy compares the sets of rows."""
+
+    def __init__(self, reference: str, runner: Runner) -> None:
+        super().__init__(reference, runner)
+        self._output_kb = max(self._output_kb, 2**16)  # a right result may repeat its rows
+
+    def difference(self, found: Sequence[Table]) -> str:
+        return "" if {*found[0].rows} == {*self._expected[0].rows} else _OTHER_ROWS
+
+
+class Spider(Rule):
+    """The execution accuracy of taoyds/test-suite-sql-eval, with its default options."""
+
+    def _prepared(self, query: str) -> str:
+        query = clauses.first_statement(re.sub(r"([<>!]) =", r"\1=", query))
+        query = clauses.WORDS.sub(
+            lambda word: "" if word[0].lower() == "distinct" else word[0], query
+        )
+        return re.sub(r"(?i)year\s*\(\s*curdate\s*\(\s*\)\s*\)\s*", "2020", query)
+
+    def difference(self, found: Sequence[Table]) -> str:
+        [table], [expected] = found, self._expected
+        if not (table.rows or expected.rows):
+            return ""
+        ranking = Ranking.of(expected.rows, "order by" in self._reference.lower())
+        return _other_size(table, expected) or (
+            "" if fits([(table.rows, ranking)]) else _OTHER_ROWS
+        )
+
+
+class Reward(Rule):
+    """Accepts any order of columns and of tied rows, but only if that holds on variations of the
+    database too. Raises ProblemFaultError if the reference returns the same on all of them."""
+
+    def __init__(self, reference: str, runner: Runner) -> None:
+        from haloforge.verify.sql.variations import variations_of  # sqlglot is slow to import
+
+        super().__init__(reference, runner, variations_of(runner.source, reference))
+        own, *varied = self._expected = [table.rounded() for table in self._expected]
+        self._is_ordered = clauses.is_ordered(reference)
+        self._is_distinct = clauses.position_of(reference, "distinct") is not None
+        results = [Counter(table.rows) for table in varied if table.columns]
+        is_constant = (
+            all(each == Counter(own.rows) for each in results) if results else own.is_blank
+        )
+        if is_constant and any(not name.startswith(_NO_DATA) for name in own.reads):
+            raise ProblemFaultError(CONSTANT_RESULT)
+
+    def difference(self, found: Sequence[Table]) -> str:
+        found, expected = [table.rounded() for table in found], self._expected[0]
+        if reason := _other_size(found[0], expected):
+            return reason
+        if expected.reads and not found[0].reads:
+            return "reads no table"
+        if self._fits(found):
+            return ""
+        if self._fits(found[:1]):
+            return "returned the right rows by chance: with other data in the tables, it does not"
+        if fits([(found[0].rows, Ranking.of(expected.rows, is_ordered=False))]):
+            return "returned the right rows in another order"
+        extra = Counter(found[0].rows) - Counter(expected.rows)
+        return f"returned the row {next(iter(extra))!r:.200}, which is not expected"
+
+    def _fits(self, found: Sequence[Table]) -> bool:
+        plain = [Ranking.of(table.rows, self._is_ordered) for table in self._expected]
+        return fits(self._paired(found, plain)) or (
+            self._is_ordered and fits(self._paired(found, self._ties))
+        )
+
+    def _paired(
+        self, found: Sequence[Table], rankings: Sequence[Ranking]
+    ) -> list[tuple[list[Row], Ranking]]:
+        pairs = [(found[0].rows, rankings[0])]
+        for table, expected, ranking in [*zip(found, self._expected, rankings, strict=False)][1:]:
+            if not expected.columns or (expected.is_blank and table.is_blank):
+                continue
+            if len(table.rows) == len(expected.rows) or self._is_distinct:
+                pairs.append((table.rows, ranking))
+            else:  # a join repeats rows that IN does not, and questions rarely say which they mean
+                pairs.append(([*{*table.rows}], Ranking.of([*{*expected.rows}], is_ordered=False)))
+        return pairs
+
+    @functools.cached_property
+    def _ties(self) -> list[Ranking]:
+        """The rankings in which tied rows can take each other's place, also across a LIMIT."""
+        query, window = clauses.widened(self._reference, _TIED_ROWS)
+
+        def results(direction: str) -> list[list[Row]]:
+            text = clauses.with_ties_broken(query, self._expected[0].columns, direction)
+            tables = tables_of(self._runner.reference(text, self._variations))
+            return [table.rounded().rows for table in tables]
+
+        pairs = zip(results("ASC"), results("DESC"), strict=True)
+        return [Ranking.with_ties(rising, falling, window) for rising, falling in pairs]
+
+
+RULES: dict[str, type[Rule]] = {"spider": Spider, "bird": Bird}
+"""By a problem's `comparison`. Any other problem is judged by `Reward`."""
+
+
+def _other_size(found: Table, expected: Table) -> str:
+    if found.columns != expected.columns:
+        return f"returned {found.columns} columns instead of {expected.columns}"
+    if len(found.rows) != len(expected.rows):
+        return f"returned {len(found.rows)} rows instead of {len(expected.rows)}"
+    return ""

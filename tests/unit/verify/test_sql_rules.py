@@ -1,0 +1,127 @@
+"""The reward for SQL pays for right queries and not for lucky ones; benchmarks keep their rules."""
+
+import sqlite3
+from contextlib import closing
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from haloforge.errors import CONSTANT_RESULT
+from haloforge.verify.extract import extract
+from haloforge.verify.sql.running import Source
+from haloforge.verify.sql.tables import Ranking, fits
+from haloforge.verify.sql.variations import variations_of
+from tests.support.projects import judged
+
+pytestmark = pytest.mark.compiler
+SCHEMA = """CREATE TABLE shelf (id INTEGER PRIMARY KEY, room TEXT UNIQUE, below REFERENCES shelf);
+CREATE TABLE book (id INTEGER PRIMARY KEY, title TEXT NOT NULL, pages INT CHECK (pages < 401),
+    shelf INT REFERENCES shelf (id), sheets AS (pages / 2));
+CREATE VIEW thick AS SELECT * FROM book WHERE pages > 100;
+CREATE VIRTUAL TABLE note USING fts5(body);"""
+SCRIPT = f"""{SCHEMA} INSERT INTO note VALUES ('torn cover'), ('signed copy');
+INSERT INTO shelf VALUES (1, 'Hall', NULL), (2, 'Study', 1), (3, 'Attic', 1);
+INSERT INTO book VALUES (1, 'Tides', 300, 1), (2, 'Ferns', 300, 2), (3, 'Maps', 120, 1),
+    (4, 'Owls', 80, 2), (5, 'Salt', 210, 1);"""
+TITLES = "SELECT title FROM book"
+JOINED = "FROM book b JOIN shelf s ON s.id = b.shelf"
+
+
+def verdict(reference, query, **fields):
+    return judged({"database": SCRIPT, "reference": reference, **fields}, query)
+
+
+@pytest.mark.parametrize(
+    ("reference", "query", "passes"),  # in the reward, in Spider and in BIRD
+    [
+        ("SELECT title, pages FROM book", "SELECT pages, title FROM book", "++-"),
+        ("SELECT id, 3 FROM book", "SELECT min(id, 3), max(id, 3) FROM book", "---"),
+        (f"{TITLES} ORDER BY pages", f"{TITLES} ORDER BY pages, title", "+-+"),
+        (f"{TITLES} ORDER BY pages", f"{TITLES} ORDER BY pages DESC", "--+"),
+        (f"{TITLES} ORDER BY -pages LIMIT 1;", f"{TITLES} ORDER BY -pages, 1 LIMIT 1", "+--"),
+        (f"{TITLES} ORDER BY pages LIMIT 3, 1", f"{TITLES} ORDER BY pages, 1 LIMIT 3, 1", "+--"),
+        (f"{TITLES} ORDER BY -pages LIMIT 1", f"{TITLES} LIMIT 1", "-++"),
+        (f"{TITLES} ORDER BY pages LIMIT 1", f"{TITLES} WHERE pages = 80", "-++"),
+        (
+            f"{TITLES} ORDER BY pages LIMIT 1",
+            f"{TITLES} WHERE pages = (SELECT min(pages) FROM book)",
+            "+++",
+        ),
+        (f"{TITLES} WHERE pages > 200", f"{TITLES} WHERE pages >= 200", "-++"),
+        (f"{TITLES} WHERE pages > 200", "SELECT title FROM thick WHERE pages >= 201", "+++"),
+        (f"{TITLES} WHERE shelf = 9", "SELECT room FROM shelf LIMIT 0", "-++"),
+        (f"{TITLES} WHERE title LIKE 'Z%'", "SELECT 1, 2 WHERE 0", "-++"),
+        ("SELECT count(*) FROM book", "SELECT 5 FROM book LIMIT 1", "-++"),
+        ("SELECT count(*) FROM book", f"SELECT count(*) {JOINED}", "+++"),
+        (f'SELECT title {JOINED} WHERE room = "Hall"', f"{TITLES} WHERE shelf = 1", "-++"),
+        ("SELECT DISTINCT pages FROM book", "SELECT pages FROM book", "-++"),
+        (f"{TITLES} WHERE id >= 2", f"{TITLES} WHERE id > = 2", "-+-"),
+        ("SELECT * FROM note('torn')", "SELECT body FROM note WHERE body MATCH 'torn'", "+++"),
+        ("SELECT name FROM pragma_table_info('note')", "SELECT 'body'", "-++"),
+    ],
+)
+def test_each_rule(reference, query, passes):
+    rules = ({}, {"comparison": "spider"}, {"comparison": "bird"})
+    outcomes = [verdict(reference, query, **rule)["outcome"] for rule in rules]
+    signs = {"passed": "+", "wrong_answer": "-", "compile_error": "-"}
+    assert "".join(signs[each] for each in outcomes) == passes
+
+
+def test_a_database_without_rows_gets_some():
+    for sign, outcome in ((">", "passed"), ("<", "wrong_answer")):
+        found = verdict(
+            f"{TITLES} WHERE 20 < pages", f"{TITLES} WHERE pages {sign} 20", database=SCHEMA
+        )
+        assert found["outcome"] == outcome
+
+
+def test_a_reference_that_can_return_nothing_is_at_fault():
+    found = verdict(f"{TITLES} WHERE pages > 500", f"{TITLES} WHERE 0")
+    assert (found["outcome"], found["diagnostics"]) == ("problem_error", CONSTANT_RESULT)
+
+
+@pytest.mark.parametrize("script", [SCRIPT, SCHEMA])
+def test_variations_are_seeded_and_keep_keys_and_constraints(script):
+    asked = Source(":memory:", script), f"SELECT title {JOINED} WHERE pages >= 400 OR shelf = 7"
+    assert len({*variations_of(*asked), *variations_of(*asked)}) == 5
+    for content in variations_of(*asked):
+        with closing(sqlite3.connect(":memory:")) as database:
+            database.deserialize(content)
+            assert database.execute("PRAGMA integrity_check").fetchall() == [("ok",)]
+            assert not database.execute("PRAGMA foreign_key_check").fetchall()
+
+
+@given(st.lists(st.tuples(*[st.integers(0, 2)] * 4), min_size=1), st.permutations(range(4)))
+def test_any_order_of_columns_fits_and_no_other_value(rows, order):
+    moved, ranking = [tuple(row[at] for at in order) for row in rows], Ranking.of(rows, False)
+    assert fits([(moved[::-1], ranking)])
+    assert not fits([([(moved[0][0] + 1, *moved[0][1:]), *moved[1:]], ranking)])
+
+
+@pytest.mark.parametrize(
+    "query", ["select a\nfrom t\n\nwhere b = 'x; y'", "WITH u AS (\nSELECT 1)\nSELECT * FROM u"]
+)
+@pytest.mark.parametrize(
+    "form",
+    [
+        "<think>SELECT 0 FROM t</think>\n<solution>%s</solution>",
+        "<answer>\n```sql\n%s\n```\n</answer>",
+        "[SQL]%s[/SQL]",
+        "**SQL:** %s",
+        "Select the rows from t:\n\n%s\nThis query has one filter.",
+        "The query is `%s`. It uses SELECT only once.",
+        "%s;\nIt has a SELECT clause that reads from the table.",
+        "%s;\n```",
+        "```postgresql\n%s\n```\n```sql\nCREATE INDEX i ON t(b);\n```\n```\na\n1\n```",
+        "```sql\nSELECT a FROM t\n```\nThen:\n```sql\n%s\n```\n```sql\nWHERE b\n```",
+    ],
+)
+def test_the_last_whole_query_is_found(form, query):
+    assert extract(form % query, "sql").code.strip() == query
+
+
+@given(st.lists(st.sampled_from([*"`'(;:\n ", "SELECT a", "```", "<sql>", "</sql>", "/*"])))
+def test_a_query_is_a_part_of_any_text(parts):
+    found = extract(text := "".join(parts), "sql")
+    assert found is None or {*found.code} <= {*text, "\n"}
