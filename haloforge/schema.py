@@ -1,8 +1,7 @@
 """Rows of data as typed classes and Arrow schemas: `Problem`, `Sample` and `Verdict`."""
 
 import ast
-import hashlib
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from enum import StrEnum
 from types import NoneType
 from typing import Any, Literal, get_args
@@ -10,8 +9,10 @@ from typing import Any, Literal, get_args
 import pyarrow as pa
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
+from haloforge.digests import digest as digest
+from haloforge.digests import digest_of as digest_of
 from haloforge.errors import UNPARSED as UNPARSED
-from haloforge.languages import PROGRAM_LANGUAGES as PROGRAM_LANGUAGES
+from haloforge.languages import PROGRAM_LANGUAGES
 
 Message = dict[str, str]
 Comparison = Literal["exact", "whitespace", "float", "spider", "bird"]
@@ -206,7 +207,8 @@ class Problem(Row):
         if self.judge in TEST_CODE_JUDGES and not self.test_code:
             raise ValueError(f"judge '{self.judge}' needs 'test_code'")
         if self.judge == "program" and self.language in (None, "python", "sql"):
-            raise ValueError("judge 'program' needs a 'language'; for Python, use judge 'function'")
+            known = ", ".join(PROGRAM_LANGUAGES)
+            raise ValueError(f"judge 'program' needs a 'language' of {known} or a language file")
         compared_by = "sql" if self.comparison in get_args(SqlBenchmark) else "stdio"
         for name, value, judges in (
             ("comparison", self.comparison != "whitespace", (compared_by,)),
@@ -384,19 +386,6 @@ def _columns(row: type[Row], **other: pa.DataType) -> pa.Schema:
 SAMPLE_SCHEMA = _columns(Sample, logprob_sum=pa.float64())
 VERDICT_SCHEMA = _columns(Verdict)
 REPAIR_SCHEMA = _columns(Repair)
-
-
-def digest(*parts: Any) -> str:
-    """First 16 hex digits of the SHA-256 over `parts`, each followed by a NUL."""
-    return digest_of(parts)
-
-
-def digest_of(parts: Iterable[Any]) -> str:
-    """`digest` of a stream."""
-    sha = hashlib.sha256()
-    for part in parts:
-        sha.update(str(part).encode() + b"\0")
-    return sha.hexdigest()[:16]
 
 
 def sample_id(run: str, cycle: int, problem_id: str, index: int) -> str:

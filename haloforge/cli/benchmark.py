@@ -167,7 +167,8 @@ def run(
     required=True,
     help="The suites to evaluate on, separated by commas: humaneval, humaneval-plus, mbpp, "
     "mbpp-validation, mbpp-plus, livecodebench, multipl-e-cpp, multipl-e-rust, "
-    "multipl-e-go, multipl-e-java or multipl-e-javascript.",
+    "multipl-e-go, multipl-e-java, multipl-e-javascript, multipl-e-typescript, multipl-e-csharp, "
+    "multipl-e-lua or multipl-e-bash.",
 )
 @measure_options
 def evaluate(

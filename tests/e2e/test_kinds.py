@@ -87,8 +87,7 @@ def runs(inputs, problems):
     settings = load_settings(None, flags)
 
     def write(prompt):
-        completion = case_in(prompt).completions[server.answered[prompt]]
-        return completion.removesuffix(AFTERTHOUGHT) + AFTERTHOUGHT
+        return case_in(prompt).replies[server.answered[prompt]]
 
     with Session(settings) as session, ScriptedLLM(write=write).serving() as server:
         benchmark(session, policy_to_measure(session, server.url), inputs / "served/cycle_1")
@@ -152,7 +151,7 @@ def test_the_second_short_cycle_continues_the_first(runs):
 
 @pytest.mark.parametrize("name", SERVED)
 def test_from_a_served_model(name, runs, problems):
-    right, wrong = CASES[name].completions
+    right, wrong = CASES[name].replies
     assert verdicts(runs / "served/cycle_1", name) == {(right, True), (wrong, False)}
     learned = right.removeprefix(CASES[name].given).rstrip()
     assert trained(runs / "served/cycle_1", name, problems) == {True: {learned}}

@@ -91,6 +91,14 @@ def _run_script(database: sqlite3.Connection, script: str) -> None:
     """A data set's script runs outside the sandbox, so it may open no other file."""
     database.setlimit(sqlite3.SQLITE_LIMIT_ATTACHED, 0)
     database.set_progress_handler(lambda: 1, _MAX_STEPS)
+    try:
+        database.executescript(script)
+    except (sqlite3.Error, ValueError) as error:
+        with closing(opened("")) as scratch:
+            raise sqlite3.DatabaseError(f"line {_failing_line(scratch, script)}: {error}") from None
+
+
+def _failing_line(database: sqlite3.Connection, script: str) -> int:
     start = 0
     for end in (*(word.end() for word in WORDS.finditer(script) if word[0] == ";"), None):
         statement = script[start:end]
@@ -98,7 +106,6 @@ def _run_script(database: sqlite3.Connection, script: str) -> None:
             if end is None or sqlite3.complete_statement(statement):  # a trigger has several
                 deque(database.execute(statement), maxlen=0)
                 start = end or 0
-        except (sqlite3.Error, ValueError) as error:
-            first = next((at for _, at, _ in words(statement)), 0)
-            line = script.count("\n", 0, start + first) + 1
-            raise sqlite3.DatabaseError(f"line {line}: {error}") from None
+        except (sqlite3.Error, ValueError):
+            break
+    return script.count("\n", 0, start + next((at for _, at, _ in words(statement)), 0)) + 1

@@ -79,6 +79,7 @@ class Reward(Rule):
         super().__init__(reference, runner, variations_of(runner.source, reference))
         own, *varied = self._expected = [table.rounded() for table in self._expected]
         self._is_ordered = clauses.is_ordered(reference)
+        self._plain = [Ranking.of(table.rows, self._is_ordered) for table in self._expected]
         self._is_distinct = clauses.position_of(reference, "distinct") is not None
         results = [Counter(table.rows) for table in varied if table.columns]
         is_constant = (
@@ -103,8 +104,7 @@ class Reward(Rule):
         return f"returned the row {next(iter(extra))!r:.200}, which is not expected"
 
     def _fits(self, found: Sequence[Table]) -> bool:
-        plain = [Ranking.of(table.rows, self._is_ordered) for table in self._expected]
-        return fits(self._paired(found, plain)) or (
+        return fits(self._paired(found, self._plain)) or (
             self._is_ordered and fits(self._paired(found, self._ties))
         )
 
@@ -131,7 +131,10 @@ class Reward(Rule):
             tables = tables_of(self._runner.reference(text, self._variations))
             return [table.rounded().rows for table in tables]
 
-        pairs = zip(results("ASC"), results("DESC"), strict=True)
+        try:
+            pairs = zip(results("ASC"), results("DESC"), strict=True)
+        except ProblemFaultError:  # the wider query exceeds a limit, but the reference is sound
+            return self._plain
         return [Ranking.with_ties(rising, falling, window) for rising, falling in pairs]
 
 

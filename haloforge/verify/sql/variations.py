@@ -26,13 +26,14 @@ _MAX_STEPS, _MAX_VALUE, _MAX_BYTES = 10**6, 2**17, 2**22
 
 def variations_of(source: Source, reference: str) -> list[bytes]:
     """Database files on which the reference has one right result, with something in it. If these
-    results are all the same, a database without rows is added."""
+    results are all the same, one on which it finds nothing is added."""
     try:
         profile = profile_of(source)
     except sqlite3.Error:
         return []
     conditions, random = Conditions(reference, profile), Random(reference)
     files, results = list[bytes](), set[frozenset[Row]]()
+    blank = profile.empty
     for freedom, number in product(Freedom, range(_TRIES)):
         if len(files) == VARIATIONS or (number == 0 and len(files) > 1):
             break
@@ -42,14 +43,17 @@ def variations_of(source: Source, reference: str) -> list[bytes]:
             Filling(profile, conditions, random, freedom).write(database)
             database.execute("COMMIT")
             content = database.serialize()
-            if len(content) <= _MAX_BYTES and (rows := _only_result(database, reference)):
+            table = _only_result(database, reference) if len(content) <= _MAX_BYTES else None
+            if table and not table.is_blank:
                 files.append(content)
-                results.add(frozenset(rows))
-    return files if len(results) > 1 else [*files, profile.empty]
+                results.add(frozenset(table.rows))
+            elif table and blank is profile.empty:
+                blank = content
+    return files if len(results) > 1 else [*files, blank]
 
 
-def _only_result(database: sqlite3.Connection, query: str) -> list[Row]:
-    """The query's rows, unless they are blank or depend on a tie or on the order of the tables."""
+def _only_result(database: sqlite3.Connection, query: str) -> Table | None:
+    """The query's result, unless it is long or depends on a tie or on the order of the tables."""
 
     def result(text: str, backwards: bool = False) -> Table:
         database.set_authorizer(None)
@@ -60,8 +64,8 @@ def _only_result(database: sqlite3.Connection, query: str) -> list[Row]:
 
     database.setlimit(sqlite3.SQLITE_LIMIT_LENGTH, _MAX_VALUE)
     database.set_progress_handler(lambda: 1, _MAX_STEPS)
-    if (table := result(query)).is_blank or len(table.rows) == VARIED_ROWS // 4:
-        return []
+    if len((table := result(query)).rows) == VARIED_ROWS // 4:
+        return None
     others = {with_ties_broken(query, table.columns, way, inner=True) for way in ("ASC", "DESC")}
     is_stable = all(Counter(result(text, True).rows) == Counter(table.rows) for text in others)
-    return table.rows if is_stable else []
+    return table if is_stable else None

@@ -39,7 +39,7 @@ def test_settings_and_toolchains_that_are_not_there(tmp_path, here):
 
 
 def test_a_build_for_cpus_beside_a_gpu(tmp_path):
-    """Without a GPU tests/e2e/test_on_a_cluster.py looks at this machine."""
+    """Without a GPU cluster/test_on_a_cluster.py looks at this machine."""
     environment = {**os.environ, **make_nvml(tmp_path)}
     done = doctor("--json", cwd=tmp_path, environment=environment)
     found = checks(done)
@@ -67,7 +67,7 @@ def test_training_is_tried_in_processes_of_its_own(tiny_model, tmp_path):
 
 
 def test_a_ray_with_a_right_a_wrong_and_no_token(tmp_path):
-    """With the right one `tests/e2e` gives the address of the cluster itself."""
+    """With the right one cluster/test_on_a_cluster.py gives the address of the cluster itself."""
     with ray_head() as head:
         named = ("--json", "--address", head.address)
         right = {**head.client, "RAY_API_SERVER_ADDRESS": head.job_server}

@@ -30,7 +30,9 @@ ROWS = [
 
 
 def test_each_is_learned_and_a_failing_reference_stops_the_run_before_it_samples(tmp_path, here):
-    model = make_scripted_model(tmp_path / "base", "```\n", ["print(1)\n```", "SELECT 1\n```"])
+    model = make_scripted_model(
+        tmp_path / "base", "```\n", ["print(1)\n```", "SELECT x FROM t\n```"]
+    )
     (tmp_path / "data" / "one").mkdir(parents=True)
     (tmp_path / "data" / "one" / "test_one.py").write_text(TESTS)
     (tmp_path / "data" / "t.sql").write_text("CREATE TABLE t (x); INSERT INTO t VALUES (1);")

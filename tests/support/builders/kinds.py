@@ -30,6 +30,12 @@ class Case(NamedTuple):
         """The right and the wrong one, as the stop rule leaves them."""
         return [self.given + self.first + each + self.ends_with for each in self.choices]
 
+    @property
+    def replies(self):
+        """The same from a chat server, which no stop rule may cut."""
+        example = "" if self.given else "### Example\n```\n7\n```\n"
+        return [f"{example}{each}That is all." for each in self.completions]
+
 
 def block(code, language="python"):
     return f"```{language}\n{code}\n```\n"

@@ -50,7 +50,7 @@ def test_a_verifier_of_the_user_s_own_judges_any_language():
     variant = variant_in(problem(tests=TESTS), "cobol", own=True)
     assert isinstance(variant, Problem) and variant.language == "cobol"
     program = problem(test_code="x", judge="program", language="go")
-    assert "needs a 'language'" in str(variant_in(program, "cobol", own=True))
+    assert "needs a 'language'" in str(variant_in(program, "python", own=True))
 
 
 def test_a_refused_reference_travels_without_code(tmp_path):

@@ -52,6 +52,11 @@ def verdict(reference, query, **fields):
         (f"{TITLES} WHERE pages > 200", "SELECT title FROM thick WHERE pages >= 201", "+++"),
         (f"{TITLES} WHERE shelf = 9", "SELECT room FROM shelf LIMIT 0", "-++"),
         (f"{TITLES} WHERE title LIKE 'Z%'", "SELECT 1, 2 WHERE 0", "-++"),
+        (
+            f"{TITLES} WHERE (SELECT sum(pages * id) FROM book) = 2630 + id - 1",
+            "SELECT 'Tides' FROM book LIMIT 1",
+            "-++",
+        ),
         ("SELECT count(*) FROM book", "SELECT 5 FROM book LIMIT 1", "-++"),
         ("SELECT count(*) FROM book", f"SELECT count(*) {JOINED}", "+++"),
         (f'SELECT title {JOINED} WHERE room = "Hall"', f"{TITLES} WHERE shelf = 1", "-++"),

@@ -1,0 +1,18 @@
+"""The short digests that identify problems, samples and runs."""
+
+import hashlib
+from collections.abc import Iterable
+from typing import Any
+
+
+def digest(*parts: Any) -> str:
+    """First 16 hex digits of the SHA-256 over `parts`, each followed by a NUL."""
+    return digest_of(parts)
+
+
+def digest_of(parts: Iterable[Any]) -> str:
+    """`digest` of a stream."""
+    sha = hashlib.sha256()
+    for part in parts:
+        sha.update(str(part).encode() + b"\0")
+    return sha.hexdigest()[:16]
