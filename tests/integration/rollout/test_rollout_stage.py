@@ -33,7 +33,7 @@ from tests.support.fakes.sleeping_engine import (
     pool_of,
 )
 from tests.support.fleets import SCRIPTED
-from tests.support.processes import family, living
+from tests.support.processes import family, living, names
 from tests.support.stored_run import elsewhere
 
 pytestmark = [pytest.mark.ray, pytest.mark.compiler, pytest.mark.usefixtures("local_ray")]
@@ -114,7 +114,7 @@ def test_a_killed_proxy_ends_the_stage_and_asks_for_nothing_again(pool):
 
 def kill_a_proxy():
     running = living(family(psutil.Process().pid))
-    proxies = [p for p in running if "MapBatches(rollout)" in " ".join(p.cmdline())]
+    proxies = [p for p in running if "MapBatches(rollout)" in names([p])]
     proxies[0].kill()
     return proxies[0].pid
 

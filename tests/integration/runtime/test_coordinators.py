@@ -19,7 +19,7 @@ from haloforge.store.shards import read_judged
 from tests.support.fakes.session import FakeSession
 from tests.support.fakes.sleeping_engine import FencingEngine, pool_of
 from tests.support.observing import unobserved
-from tests.support.processes import family
+from tests.support.processes import family, names
 
 pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 SAMPLING = Sampling(temperature=0.0, top_p=1.0, max_tokens=8, stop_at_fence=False)
@@ -35,7 +35,7 @@ class Right:
 
 def coordinating():
     """The processes of coordinators."""
-    lines = [(each, " ".join(each.cmdline())) for each in family(psutil.Process().pid)]
+    lines = [(each, names([each])) for each in family(psutil.Process().pid)]
     return [process for process, line in lines if "ray::coordinate toy" in line]
 
 

@@ -9,7 +9,7 @@ from haloforge.train.pool import TrainerPool
 from haloforge.train.record import Record
 from haloforge.train.settings import LoraSettings, TrainSettings
 from haloforge.train.trainer import train
-from tests.support.processes import family, living
+from tests.support.processes import family, living, names
 from tests.support.trained import assert_same, losses, wait_for_free_cpus, weights
 
 pytestmark = [pytest.mark.ray, pytest.mark.usefixtures("local_ray")]
@@ -31,7 +31,7 @@ def how(**given):
 
 def workers():
     found = living(family(psutil.Process().pid))
-    return {each.pid for each in found if "RayTrainWorker" in " ".join(each.cmdline())}
+    return {each.pid for each in found if "RayTrainWorker" in names([each])}
 
 
 @pytest.fixture

@@ -16,7 +16,7 @@ from haloforge.train.metrics import WATCHED
 from haloforge.train.settings import LoraSettings, TrainSettings
 from haloforge.train.trainer import train
 from tests.support.paths import FIXTURES
-from tests.support.processes import family, free_port, living, wait_until
+from tests.support.processes import family, free_port, living, names, wait_until
 from tests.support.trained import ROUNDING, assert_same, losses, wait_for_free_cpus, weights
 
 pytestmark = pytest.mark.ray
@@ -145,7 +145,7 @@ def test_memorises_in_bf16_then_goes_on_from_the_adapter_until_a_worker_dies(tin
         seen.append(metrics)
         if metrics.step == 3:
             for process in living(family(psutil.Process().pid)):
-                if "RayTrainWorker" in " ".join(process.cmdline()):
+                if "RayTrainWorker" in names([process]):
                     process.kill()
 
     gentle = settings.model_copy(update={"learning_rate": 1e-6, "epochs": 2000, "max_restarts": 0})

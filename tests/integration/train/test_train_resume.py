@@ -51,7 +51,7 @@ def run(base, output, settings, **options):
 
 def kill_workers():
     for process in living(family(psutil.Process().pid)):
-        if "RayTrainWorker" in " ".join(process.cmdline()):
+        if "RayTrainWorker" in names([process]):
             process.kill()
 
 

@@ -202,7 +202,7 @@ else if (word === "threads") {
   Promise.all([13, 15].map(one)).then(([x, y]) => console.log(Number(x) + Number(y)));
 } else if (word === "deep") {
   let total = 0; // Node's own limit is at some 10,000
-  for (let n = 0; n < a; n += 5000) total += deep(5000);
+  for (let n = 0; n < +a; n += 5000) total += deep(5000);
   console.log(total);
 } else if (word === "large") {
   const big = new Uint8Array(400 << 20);
