@@ -6,5 +6,5 @@ compile: [bash, -n, main.sh]
 run: [bash, main.sh]
 package: bash
 comment: "#"
-processes: 64  # pipes and $(...) start processes
+processes: 16  # pipes and $(...) start processes
 example: echo 42

@@ -30,7 +30,7 @@ from typing import Any
 from haloforge.languages import LANGUAGES
 from haloforge.schema import UNPARSED
 from haloforge.verify.blocks import Block, answer_text, blocks
-from haloforge.verify.choosing import chosen_block
+from haloforge.verify.choosing import chosen_block, definitions
 from haloforge.verify.function.reading import free_names
 from haloforge.verify.likeness import C_FAMILY, guess_language, program_likeness
 from haloforge.verify.queries import query_in
@@ -141,7 +141,9 @@ def extract(completion: str, language: str | None, wanted: Wanted = PROGRAM) -> 
     ]
     if known and language and not LANGUAGES[language].recognised:
         best = chosen_block([block for block, _ in known], LANGUAGES[language], wanted.names)
-        return Extracted(best.code, language, best.tag)
+        is_body = wanted.given.rstrip().endswith("{") and not definitions(best.code) & wanted.names
+        code = with_head(best.code, wanted.given, language) if is_body else best.code
+        return Extracted(code, language, best.tag)
     codes = [block.code for block, _ in known]
     if not wanted.names:
         codes = _with_steps(codes, [lang for _, lang in known])

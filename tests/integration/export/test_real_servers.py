@@ -2,6 +2,7 @@
 
 import json
 from dataclasses import replace
+from importlib.metadata import distribution
 
 import gguf
 import pytest
@@ -149,7 +150,15 @@ def thinker(tmp_path_factory):
     make_family("qwen3", base := tmp_path_factory.mktemp("thinker") / "base")
     tokenizer = AutoTokenizer.from_pretrained(base)
     tokenizer.add_tokens(["<|fim_prefix|>", "<|fim_suffix|>", "<|fim_middle|>"])
+    tokenizer.chat_template = (
+        distribution("trl").locate_file("trl/chat_templates/qwen3.jinja").read_text()
+    )
     tokenizer.save_pretrained(base)
+    model = AutoModelForCausalLM.from_pretrained(base)
+    model.resize_token_embeddings(len(tokenizer), mean_resizing=False)
+    for path in base.glob("model*"):
+        path.unlink()
+    model.save_pretrained(base)
     with_a_merge(base)
     (base / "generation_config.json").write_text('{"temperature": 0.5, "do_sample": true}')
     return resolve_policy(str(base))

@@ -113,7 +113,8 @@ def test_only_the_right_program_passes(language):
 
 
 def test_its_languages_and_no_others():
-    assert set(SETS) == set(PROGRAM_LANGUAGES)
+    newer = {"c", "typescript", "csharp", "lua", "bash"}  # see test_newer_languages.py
+    assert set(SETS) | newer == set(PROGRAM_LANGUAGES)
     prefix, tests, _ = SETS["rust"]
     problem = Problem(
         problem_id="p", prefix=prefix, language="rust", judge="program", test_code=tests

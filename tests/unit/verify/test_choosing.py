@@ -2,7 +2,7 @@
 
 import pytest
 
-from haloforge.verify.extract import extract
+from haloforge.verify.extract import Wanted, extract
 
 BASH = "read -r a b\necho $((a + b))"
 LUA = "local function add(a, b) return a + b end"
@@ -39,3 +39,10 @@ def test_a_correction_wins_and_gets_the_helpers_before_it():
     assert chosen("bash", BASH.replace("+", "-"), BASH) == BASH
     main = 'print(add(io.read("n", "n")))'
     assert chosen("lua", LUA, main) == f"{LUA}\n\n{main}"
+
+
+def test_a_body_gets_the_head_in_the_prompt():
+    wanted = Wanted(frozenset({"one"}), "function one(): number {\n")
+    for code in ("return 1;", "function one(): number {\nreturn 1;\n}"):
+        found = extract(f"```ts\n{code}\n```", "typescript", wanted)
+        assert found.code == f"{wanted.given}return 1;\n}}\n"
