@@ -7,6 +7,7 @@ from typing import NamedTuple
 from haloforge.config import Settings
 from haloforge.data.prompts import asked_row
 from haloforge.data.validate.contamination import Task
+from haloforge.data.validate.rows import own_words
 from haloforge.errors import InputError
 from haloforge.files.streams import read_objects
 from haloforge.schema import Problem
@@ -72,4 +73,6 @@ def asked(problem: Problem) -> str:
     """A problem's prompt, without its system prompt."""
     if problem.prefix is not None:
         return problem.prefix
-    return "\n".join(turn["content"] for turn in problem.turns() if turn["role"] != "system")
+    return "\n".join(
+        own_words(turn["content"]) for turn in problem.turns() if turn["role"] != "system"
+    )

@@ -90,10 +90,15 @@ class Checked:
 
     def text(self) -> str:
         """The text to compare with other rows and benchmarks: all but the system prompt."""
-        texts = [turn["content"] for turn in self.turns if turn["role"] != "system"]
-        if self.language == "sql":  # many questions share a schema, and paraphrases share a query
-            return "\n".join(without_note(SHOWN_SCHEMA.sub("", text)) for text in texts)
+        texts = [own_words(turn["content"]) for turn in self.turns if turn["role"] != "system"]
+        if self.language == "sql":  # paraphrases share their query
+            return "\n".join(texts)
         return "\n".join([*texts, *(code for _, code in self.solutions if self.asked)])
+
+
+def own_words(question: str) -> str:
+    """A question without the schema and the notes that it shares with many others."""
+    return without_note(SHOWN_SCHEMA.sub("", question))
 
 
 def check_row(line: str, place: str, purpose: Purpose | None) -> Checked:

@@ -13,6 +13,7 @@ import os
 import re
 import reprlib
 import sys
+import threading
 import traceback
 import types
 import unittest
@@ -200,7 +201,12 @@ def main() -> int:
     sys.path[:0] = own
     setup.activate(request, own)
     arguments = [*cases.arguments, *setup.options(cases.arguments)]
-    return int(pytest.main(arguments, plugins=[plugin, cases, *setup.plugins()]))
+    status = int(pytest.main(arguments, plugins=[plugin, cases, *setup.plugins()]))
+    children = getattr(sys.modules.get("multiprocessing"), "active_children", list)()
+    if children or threading.active_count() > 1:  # a failed test may leave them waiting forever
+        sys.stdout.flush()
+        os._exit(status)
+    return status
 
 
 if __name__ == "__main__":

@@ -121,3 +121,9 @@ def test_a_test_that_reaches_the_function_indirectly_is_chosen(name, tmp_path):
     tests += f"def test_b():\n    {INDIRECT[name]}\n"
     problem = area_problem(write_project(tmp_path / "p", {"shapes.py": source, "test_a.py": tests}))
     assert "test_a.py::test_b" in problem.test_command
+
+
+def test_a_thread_that_a_failed_test_leaves_behind_is_not_awaited(tmp_path):
+    more = "from threading import *\ndef test_b(): assert Thread(target=Event().wait).start()\n"
+    summary, _ = mined_from(write_project(tmp_path / "p", shapes() | {"test_b.py": more}))
+    assert summary.tests_left_out == {"failing": 1}
