@@ -72,6 +72,8 @@ def trace(verifier: Verifier, base: Problem, tests: Sequence[str]) -> list[Trace
             again[name] = again[name]._replace(permissions=[*base.permissions, *added])
             if not added and name not in disturbed:  # it depends on chance or on other tests
                 del again[name]
+    for name in {*having("slow", first)} & {*having("failed", again)}:
+        del again[name]  # with `processes` it has fewer threads, which is not why it is left out
     return [*(first | again).values()]
 
 

@@ -12,6 +12,7 @@ from haloforge.errors import InputError
 from haloforge.files.streams import read_objects
 from haloforge.schema import Problem
 from haloforge.tasks.conversations import turns_of
+from haloforge.tasks.forms.own import is_public, problem_in
 from haloforge.tasks.measured import read_source
 from haloforge.tasks.problems import STARTER, parse_problem, starter_problems
 from haloforge.tasks.suites import PREFIX, SUITES, each_problem, suite_of
@@ -61,6 +62,9 @@ def _user_tasks(source: str, settings: Settings) -> list[Task]:
         return _tasks(read_source(source, settings))
     tasks = []
     for place, row in read_objects(Path(source)):
+        if is_public(row):
+            tasks += _tasks([problem_in(row, place)])
+            continue
         problem = parse_problem(asked_row(row, place), place)
         last = turns_of(row, place)[-1]
         answer = extract(last["content"], None) if last["role"] == "assistant" else None
