@@ -61,6 +61,8 @@ from haloforge.verify.interpreter import Program, finish, hide, python
 PACKAGES = "/packages"
 LIBRARIES = "HALOFORGE_LIBRARIES"
 """The variable that brings PYTHONPATH, which must not affect the spawner's own imports."""
+MORE_MODULES = "HALOFORGE_MODULES"
+"""The variable that names modules to import once, because each of its programs needs them."""
 READY = b"ready"
 MOST_FDS = 250
 COUNT_EVERY_S = 0.02
@@ -91,7 +93,7 @@ def main(codes: list[int]) -> Program:
     libc.signal(SIGCHLD, SIG_IGN)  # the kernel reaps sandboxes
     signal.pthread_sigmask(signal.SIG_SETMASK, {signal.SIGINT, signal.SIGTERM})
     add_packages(shared + PACKAGES)
-    for name in PRELOADED.split():
+    for name in (*PRELOADED.split(), *os.environ.pop(MORE_MODULES, "").split()):
         __import__(name)
     hide()
     gc.collect()

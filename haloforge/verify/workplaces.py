@@ -11,6 +11,7 @@ from haloforge.verify.environment import Environment, load_environment
 from haloforge.verify.places import Places
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
+from haloforge.verify.spawner import MORE_MODULES
 from haloforge.verify.sql.judge import database_folder
 
 
@@ -41,7 +42,9 @@ class Workplaces:
         has the tier of `sandbox`. Raises ResourceError if its environment does not work here."""
         places, environment = sandbox.places, None
         if problem and problem.database and (folder := database_folder(problem)):
-            places = replace(places, shown=(str(folder.parent),))
+            places = replace(
+                places, shown=(str(folder.parent),), variables=((MORE_MODULES, "json sqlite3"),)
+            )
         elif snapshot := settings.environment_of(problem):
             environment = load_environment(snapshot, places)
             places = environment.places(places)

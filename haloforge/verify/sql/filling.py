@@ -171,11 +171,12 @@ def _names(columns: Sequence[Column]) -> str:
 
 def _distinct(values: list[Any]) -> list[Any]:
     """`values`, with a similar value in place of each repetition."""
-    seen, distinct = set(), []
+    seen, distinct, steps = set(), [], dict[Any, int]()
     for original in values:
-        value, step = original, 0
+        value, step = original, steps.get(original, 0)
         while value is not None and str(value) in seen:
             value = _similar(original, step := step + 1)
+        steps[original] = step
         seen.add(str(value))
         distinct.append(value)
     return distinct
