@@ -202,7 +202,7 @@ def main() -> int:
     setup.activate(request, own)
     arguments = [*cases.arguments, *setup.options(cases.arguments)]
     status = int(pytest.main(arguments, plugins=[plugin, cases, *setup.plugins()]))
-    children = getattr(sys.modules.get("multiprocessing"), "active_children", list)()
+    children: list[object] = getattr(sys.modules.get("multiprocessing"), "active_children", list)()
     if children or threading.active_count() > 1:  # a failed test may leave them waiting forever
         sys.stdout.flush()
         os._exit(status)
