@@ -5,6 +5,7 @@ sandbox, with limits on its steps and on the size of its values.
 """
 
 import sqlite3
+import warnings
 from collections import Counter
 from contextlib import closing, suppress
 from itertools import product
@@ -29,7 +30,9 @@ def variations_of(source: Source, reference: str) -> list[bytes]:
     results are all the same, one on which it finds nothing is added."""
     try:
         profile = profile_of(source)
-    except sqlite3.Error:
+    except sqlite3.Error as error:
+        reason = f"{source.address} gets no variations, so lucky queries may pass: {error}"
+        warnings.warn(reason, stacklevel=2)
         return []
     conditions, random = Conditions(reference, profile), Random(reference)
     files, results = list[bytes](), set[frozenset[Row]]()

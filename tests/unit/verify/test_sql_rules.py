@@ -130,3 +130,11 @@ def test_the_last_whole_query_is_found(form, query):
 def test_a_query_is_a_part_of_any_text(parts):
     found = extract(text := "".join(parts), "sql")
     assert found is None or {*found.code} <= {*text, "\n"}
+
+
+def test_a_schema_that_cannot_be_copied_is_reported(tmp_path):
+    with closing(sqlite3.connect(tmp_path / "own.db")) as database:
+        database.create_collation("own", lambda one, other: 0)
+        database.execute("CREATE TABLE t (x COLLATE own)")
+    with pytest.warns(UserWarning, match="no variations.*no such collation"):
+        assert variations_of(Source(str(tmp_path / "own.db")), "SELECT x FROM t") == []
