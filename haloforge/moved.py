@@ -60,7 +60,6 @@ _RENAMED = {
     "report.hostile": "console.sanitize",
     "report.page.clockwork": "report.page.timeline",
     "rollout.cores": "rollout.actor",
-    "rollout.dispatch": "rollout.stage",
     "rollout.requests": "rollout.stage",
     "serve.settings": "config.serve",
     "train.sittings": "train.attempts",

@@ -15,6 +15,7 @@ PARTS = {
     "Config": "ray._raylet",
     "GcsClient": "ray._raylet",
     "get_default_system_temp_dir": "ray._common.utils",
+    "get_system_memory": "ray._common.utils",
     "is_localhost": "ray._common.network_utils",
     "usage_lib": "ray._common.usage",
     "pynvml": "ray._private.thirdparty",

@@ -4,6 +4,7 @@ model: smollm2-135m
 language: cpp
 output: runs/demo
 rollout:
+  seeded: true
   max_tokens: 256
   max_model_len: 768
 verify:

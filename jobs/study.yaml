@@ -3,6 +3,7 @@
 model: smollm2-135m
 language: cpp
 rollout:
+  seeded: true
   max_tokens: 256
   max_model_len: 1024
 verify:

@@ -288,11 +288,10 @@ ROWS: dict[str, tuple[Panel, ...]] = {
             width=6,
         ),
         Panel(
-            "Clipped fraction",
+            "Clipped fraction and KL",
             "Tokens whose ratio was clipped; none with one step a cycle. If it is high, make fewer "
             "steps on the same samples, or lower the learning rate.",
-            (Ask(mean("train_clipped_fraction"), "{{run}} {{stage}} {{cycle}}"),),
-            "percentunit",
+            (Ask(mean("train_clipped_fraction"), "clipped"), Ask(mean("train_kl"), "KL, nats")),
             width=6,
         ),
         Panel(

@@ -41,7 +41,8 @@ def raft_group() -> None:
 @verifier_option
 @setting(
     "raft.objective",
-    "The training objective: raft, raft++, grpo, dr-grpo, rloo, reinforce-rej, maxrl, "
+    "The training objective: raft, raft++, grpo, dr-grpo, dapo, cispo, gspo, rloo, "
+    "reinforce-rej, maxrl, "
     "distill (needs --teacher), or FILE.py:Class for a custom one.  [default: raft]",
 )
 @setting(

@@ -107,8 +107,8 @@ class Settings(Section):
     language: str | None = None
     """Programming language for problems that do not specify one."""
     seed: int = Field(0, ge=0)
-    """Random seed for training, data splits, sample selection and the bootstrap. Generation is not
-    seeded, so two runs with the same seed give different completions."""
+    """Random seed for training, data splits, sample selection and the bootstrap. Generation uses it
+    only with `rollout.seeded`."""
     output: str = "runs/pipeline"
     """Output folder of `halo-forge pipeline`."""
     ray: RaySettings = RaySettings()

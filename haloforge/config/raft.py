@@ -11,6 +11,11 @@ from haloforge.store.storage import is_served
 from haloforge.train.objectives import find_objective
 
 _OF_LONG_CYCLES = ("train_on", "learning_rate_decay", "min_learning_rate")
+_NEEDS = {
+    "overlong_penalty": "overlong_buffer",
+    "max_refills": "problems_per_cycle",
+    "prefix_group_size": "problems_per_cycle",
+}
 _Share = Annotated[float, Field(ge=0, le=1)]
 
 
@@ -31,10 +36,10 @@ class RaftSettings(Section):
     """RAFT (Dong et al. 2023): sample, verify, keep the best completions, train, and repeat."""
 
     objective: str = "raft"
-    """Training objective: `raft`, `raft++`, `reinforce-rej`, `grpo`, `dr-grpo`, `rloo`, `maxrl`,
-    `distill`, or a custom `file.py:Class` (see docs/raft.md). All built-in objectives except `raft`
-    and `raft++` also learn from wrong completions. For those, `max_train_samples` is the only
-    selection setting that applies."""
+    """Training objective: `raft`, `raft++`, `reinforce-rej`, `grpo`, `dr-grpo`, `dapo`, `cispo`,
+    `gspo`, `rloo`, `maxrl`, `distill`, or a custom `file.py:Class` (see docs/raft.md). All built-in
+    objectives except `raft` and `raft++` also learn from wrong completions. For those,
+    `max_train_samples` is the only selection setting that applies."""
     limit: int | None = Field(None, ge=1)
     """Use only this many problems, always the same subset. If null, all are used."""
     difficulty: list[str] = []
@@ -151,10 +156,36 @@ class RaftSettings(Section):
     """Leave out problems whose prompt leaves no room for a full completion in
     `rollout.max_model_len`, or fills `train.max_length`. If false, they are reported at the
     start."""
+    epsilon_low: float | None = Field(None, gt=0, le=1)
+    """The probability ratio is clipped below at 1 minus this value. If null, it is 0.2, or 0.0003
+    for `gspo`."""
+    epsilon_high: float | None = Field(None, gt=0, allow_inf_nan=False)
+    """The probability ratio is clipped above at 1 plus this value. If null, it is 0.2, or 0.28 for
+    `dapo` and 0.0004 for `gspo`. For `cispo` it is the cap itself, as in TRL, and 5 if null."""
+    kl_coef: float = Field(0.0, ge=0, allow_inf_nan=False)
+    """Coefficient of the KL penalty towards the starting policy (TRL's `beta`). Requires LoRA."""
+    overlong_buffer: int | None = Field(None, ge=1)
+    """Number of tokens before the length limit in which a completion's reward falls linearly, as in
+    DAPO. If null, length is not penalized."""
+    overlong_penalty: float = Field(1.0, gt=0, allow_inf_nan=False)
+    """Amount by which `overlong_buffer` lowers the reward of a completion at the length limit."""
+    train_on_truncated: bool = False
+    """Train on completions that were truncated at the length limit. If false, they only count in
+    their group's mean and standard deviation."""
+    max_refills: int = Field(0, ge=0)
+    """Maximum number of further sampling rounds on other problems, until a cycle has
+    `problems_per_cycle` groups with unequal rewards (DAPO's dynamic sampling)."""
+    prefix_group_size: int = Field(1, ge=1)
+    """With `problems_per_cycle`, shuffle groups of this many problems whose prompts share a prefix,
+    such as a database schema, instead of single problems."""
 
     def problems_in_cycle(self, problems: int) -> int:
         """How many of this many problems a cycle takes."""
         return min(problems, self.problems_per_cycle or problems)
+
+    def max_problems_in_cycle(self, problems: int) -> int:
+        """The same with all refills."""
+        return min(problems, self.problems_in_cycle(problems) * (1 + self.max_refills))
 
     def scores(self, cycle: int) -> bool:
         """Whether `cycle` is due to be scored on held-out problems; the start, cycle 0, is."""
@@ -206,6 +237,29 @@ class RaftSettings(Section):
             raise InputError(f"raft.curriculum_bounds: {low:g} is above {high:g}")
         if self.max_train_samples is not None and self.max_train_samples < self.min_samples:
             raise InputError("raft.max_train_samples is less than raft.min_samples")
+        return self
+
+    @model_validator(mode="after")
+    def _check_recipe(self) -> "RaftSettings":
+        objective, fields = find_objective(self.objective), type(self).model_fields
+        has_groups = not (objective.best_only or objective.has_teacher)
+        applies = dict.fromkeys(("epsilon_low", "epsilon_high", "kl_coef"), objective.has_ratio)
+        applies |= dict.fromkeys(("train_on_truncated", "max_refills"), has_groups)
+        applies["overlong_buffer"] = has_groups and not objective.pass_fail
+        changed = {name for name in fields if getattr(self, name) != fields[name].default}
+        for name in applies:
+            if name in changed and not applies[name]:
+                raise InputError(
+                    f"raft.{name} cannot be used with raft.objective={self.objective}: expected an "
+                    "objective such as grpo or dapo"
+                )
+        for name, needed in _NEEDS.items():
+            if name in changed and needed not in changed:
+                raise InputError(f"raft.{name} needs raft.{needed}")
+        if self.epsilon_low or self.epsilon_high:
+            objective(1.0, 1).set_clipping(self.epsilon_low, self.epsilon_high)
+        if self.max_refills and self.adaptive:
+            raise InputError("raft.max_refills cannot be used with raft.adaptive")
         return self
 
     @model_validator(mode="after")

@@ -20,9 +20,11 @@ from haloforge.doctor.finding import Finding, Status, StepFailedError, Steps, fa
 from haloforge.model.bases import resolve_base
 from haloforge.model.precision import cpu_has_bf16
 from haloforge.tasks.sft import read_sft
+from haloforge.train.attention import may_attend_in_blocks
+from haloforge.train.batching import Flat
 from haloforge.train.estimate import trainer_memory
 from haloforge.train.examples import encode_rows
-from haloforge.train.loss import rows_stay_apart, token_loss_sum
+from haloforge.train.loss import rows_stay_apart, token_loss_sum, trees_are_exact
 from haloforge.train.model import model_size
 from haloforge.train.plan import StepPlan
 from haloforge.train.settings import TrainSettings
@@ -152,16 +154,20 @@ def _train(
 
 def _packing_error(engine: Any, examples: Any, dtype: str) -> str:
     """Requires that packed rows have the loss that they have alone, and says how close it is."""
-    import torch
-
-    from haloforge.train.loss import token_loss_sum
-
+    text, path = examples.row(0)[0].tolist(), "with dense masks"
     with torch.no_grad():
         engine.eval()
         packed = float(token_loss_sum(engine, examples, [[0, 1, 2]]))
         single = sum(float(token_loss_sum(engine, examples, [[row]])) for row in range(3))
+        in_blocks = packed
+        if may_attend_in_blocks(engine.module.config) and trees_are_exact(
+            engine, text, in_blocks=True
+        ):
+            engine.eval()
+            in_blocks = float(token_loss_sum(engine, examples, Flat([[0, 1, 2]], block_tokens=64)))
+            path = "in blocks"
         engine.train()
-    difference = abs(packed - single) / single
+    difference = max(abs(packed - single), abs(in_blocks - single)) / single
     note = f"the loss of packed rows is {difference:.1e} from that of single ones"
     require(difference < _MAX_ROUNDING[dtype], f"{note}, which is too far")
-    return note
+    return f"{note}; long rows attend {path}"

@@ -63,6 +63,7 @@ METRICS = {
     "haloforge_train_eval_loss": _held("Validation loss, in nats per token"),
     "haloforge_train_lr": _held("Learning rate of the last step"),
     "haloforge_train_grad_norm": _held("Gradient norm before clipping"),
+    "haloforge_train_kl": _held("KL divergence from the starting policy, in nats per token"),
     "haloforge_train_clipped_fraction": _held("Fraction of tokens whose ratio was clipped"),
     "haloforge_train_tokens_per_s": _held("Trained tokens per second in the last step"),
     "haloforge_train_seconds": _held("Duration of the last step"),

@@ -36,10 +36,16 @@ def with_computed(rates: Rates, settings: Settings, placement: Placement, memory
     # activations, take as much again.
     train = (memory.train or settings.train).on(gpu=True)
     passes = 2 + (not train.use_lora) + bool(train.gradient_checkpointing)
+    # A token attends to half of its row on average. The backward pass of attention costs two and a
+    # half forward passes.
+    scores = min(rates.answer_tokens, train.max_length) / 2 * shape.size.layers
+    attention = (
+        4 * shape.heads * shape.head_dim * scores * (3.5 + bool(train.gradient_checkpointing))
+    )
     return replace(
         rates,
         engine=rates.engine or sequences / step,
-        trainer=rates.trainer or _FLOPS * _REACHED / (2 * passes * shape.parameters),
+        trainer=rates.trainer or _FLOPS * _REACHED / (2 * passes * shape.parameters + attention),
         computed=tuple(name for name in ("engine", "trainer") if getattr(rates, name) is None),
         min_step_s=0.0 if rates.trainer else passes * shape.size.layers * _LAYER_PASS_S,
     )

@@ -170,7 +170,7 @@ def cycle_samples(settings: Settings) -> int:
     """Samples of a RAFT cycle where every attempt is needed."""
     problems = choose_problems(settings.raft, settings.language).problems
     raft = settings.raft
-    return raft.problems_in_cycle(len(problems)) * raft.samples_per_prompt * raft.attempts
+    return raft.max_problems_in_cycle(len(problems)) * raft.samples_per_prompt * raft.attempts
 
 
 def _hours(work: float, rate: float | None, workers: float) -> float | None:

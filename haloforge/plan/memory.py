@@ -16,7 +16,7 @@ from haloforge.plan.nodes import Seats
 from haloforge.plan.shape import Shape
 from haloforge.rollout.engine import computed_dtype
 from haloforge.rollout.swap import prefers_lora
-from haloforge.rollout.vllm_engine import CPU_KV_CACHE_GB, VLLM_SHARE, lora_capacity
+from haloforge.rollout.vllm_engine import CPU_KV_CACHE_GB, VLLM_SHARE, lora_capacity, pinned_bytes
 from haloforge.train.deepspeed_config import deepspeed_config
 from haloforge.train.deepspeed_json import read_deepspeed
 from haloforge.train.estimate import trainer_memory
@@ -196,6 +196,9 @@ def host(
         if placement.engines_sleep:
             always["weights of resting trainers"] = trainers * (size + shape.teacher) * 2.0
     unmerged = _unmerged(shape, settings, on_gpu)
+    pinned = pinned_bytes(engines * weights, seats.node.memory_gb * GB)
+    if pinned and unmerged and placement.engines_sleep and placement.short_cycles:
+        always["weights of sleeping engines"] = pinned
     swap = dict(always)
     if engines and settings.train.use_lora and not unmerged:
         in_memory = size * 4.0 if shape.merged_whole else min(size * 4.0, 2.0 * SHARD_BYTES)
@@ -204,7 +207,7 @@ def host(
     sample = {**always, "sandboxes, at their limit": float(seats.verifiers * sandbox)}
     train = dict(always)
     if placement.engines_sleep and (unmerged or settings.rollout.engine == "transformers"):
-        train["weights of sleeping engines"] = engines * weights
+        train.setdefault("weights of sleeping engines", engines * weights)
     if trainers and on_gpu:
         readers = 0 if settings.train.load_in_4bit else trainers
         readers = min(1, readers) if settings.train.zero_stage == 3 else readers

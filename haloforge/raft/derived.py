@@ -30,7 +30,13 @@ def raft_sampling(settings: Settings) -> Sampling:
         rollout = rollout.model_copy(update={"logprobs": True})
     if settings.raft.temperature_in_loss and not rollout.temperature:
         raise InputError("raft.temperature_in_loss needs a temperature above 0")
-    return sampling_of(rollout)
+    sampling = sampling_of(rollout)
+    if (buffer := settings.raft.overlong_buffer or 0) > sampling.most_tokens:
+        raise InputError(
+            f"raft.overlong_buffer={buffer}: expected at most the {sampling.most_tokens} tokens "
+            "that a completion may have (rollout.max_tokens)"
+        )
+    return sampling
 
 
 def raft_objective(chosen: RaftSettings, sampling: Sampling) -> Objective:
@@ -40,6 +46,10 @@ def raft_objective(chosen: RaftSettings, sampling: Sampling) -> Objective:
     objective = kind(sampling.temperature if as_sampled else 1.0, sampling.most_tokens)
     if sampling.logprobs and sampling.top_p == 1 and not sampling.top_k:
         objective.sampled_at = sampling.temperature or None
+    if chosen.epsilon_low or chosen.epsilon_high:
+        objective.set_clipping(chosen.epsilon_low, chosen.epsilon_high)
+    if chosen.kl_coef:
+        objective.kl_coef = chosen.kl_coef
     if isinstance(objective, Distill):
         objective.reward_weight = chosen.distill_reward_weight
     return objective
@@ -47,6 +57,10 @@ def raft_objective(chosen: RaftSettings, sampling: Sampling) -> Objective:
 
 def raft_training(settings: Settings) -> TrainSettings:
     """The training settings with RAFT's own epochs and learning rate."""
+    if settings.raft.kl_coef and not settings.train.use_lora:
+        raise InputError(
+            "raft.kl_coef needs train.use_lora=true, since trainers hold no second model"
+        )
     return settings.train.of_stage(settings.raft.passes, settings.raft.learning_rate)
 
 

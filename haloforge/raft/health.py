@@ -43,6 +43,8 @@ class Health:
     mean_tokens: float
     answer_entropy: float | None
     nats_per_token: float | None
+    truncated: float | None = None
+    """The fraction of completions that reached the length limit."""
 
 
 class HealthMeter:
@@ -50,15 +52,23 @@ class HealthMeter:
 
     def __init__(self) -> None:
         self._problems, self._forms = array("i"), array("Q")
-        self._trivial = self._tokens = self._logprob_tokens = 0
+        self._trivial = self._tokens = self._logprob_tokens = self._truncated = 0
         self._logprobs = 0.0
 
-    def add(self, problem: int, answer: Answer, tokens: int, logprob_sum: float | None) -> None:
+    def add(
+        self,
+        problem: int,
+        answer: Answer,
+        tokens: int,
+        logprob_sum: float | None,
+        truncated: bool = False,
+    ) -> None:
         """Adds a sample of problem number `problem`."""
         self._problems.append(problem)
         self._forms.append(answer.form)
         self._trivial += answer.trivial
         self._tokens += tokens
+        self._truncated += truncated
         if logprob_sum is not None:
             self._logprob_tokens += tokens
             self._logprobs += logprob_sum
@@ -78,6 +88,7 @@ class HealthMeter:
             mean_tokens=self._tokens / number,
             answer_entropy=_answer_entropy(problems, problems[first], counts),
             nats_per_token=-self._logprobs / self._logprob_tokens if self._logprob_tokens else None,
+            truncated=self._truncated / number,
         )
 
 

@@ -63,7 +63,7 @@ def _remaining(session: Session, problems: Sequence[Problem], run: Path) -> list
     settings = session.settings
     epochs = Epochs(problems, settings.raft, settings.seed)
     cycles = range(RunFolder(run).newest() + 1, settings.raft.cycles + 1)
-    names = {each.problem_id for cycle in cycles for each in epochs.problems_of(cycle)}
+    names = {each.problem_id for cycle in cycles for each in epochs.candidates_of(cycle)}
     return [each for each in problems if each.problem_id in names]
 
 

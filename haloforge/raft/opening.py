@@ -136,6 +136,8 @@ class Opened(Rollouts):
         save_settings(settings, output)
         write_problems(output, problems)
         objective = raft_objective(chosen, sampling)
+        if objective.kl_coef:
+            objective.start = policy
         writer = None
         if objective.has_teacher and isinstance(teacher, Policy):
             objective.teacher = teacher

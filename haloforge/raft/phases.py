@@ -2,14 +2,16 @@
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property, partial
+from itertools import compress
 from pathlib import Path
 from typing import Any
 
 import ray
 from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
+from haloforge.model.adapter import read_info
 from haloforge.model.policy import Policy
 from haloforge.raft.difficulty import Plan, record_rates
 from haloforge.raft.held_out import HeldOut
@@ -22,12 +24,13 @@ from haloforge.raft.statistics import keep_record, record_skipped
 from haloforge.raft.teaching import taught
 from haloforge.raft.training_set import TrainingSet
 from haloforge.rollout.pool import call
+from haloforge.runtime.optimizer_state import is_due
 from haloforge.runtime.sampling import left_of
 from haloforge.runtime.staying import make_room_for_trainers
 from haloforge.runtime.update import update_policy
 from haloforge.schema import Problem, digest
 from haloforge.store.clock import StageTimer
-from haloforge.store.layout import DROPPED, INFO_FILE, OPTIMIZER, SECONDS, CycleFolder
+from haloforge.store.layout import DROPPED, INFO_FILE, OPTIMIZER, SECONDS, TRAINED, CycleFolder
 from haloforge.store.remote import saved
 from haloforge.tasks.keys import question_of
 from haloforge.train.settings import TrainSettings
@@ -66,6 +69,7 @@ class TrainingCycle:
             record_skipped(self.folder, policy, self._facts(selection))
             return
         make_room_for_trainers(self.run.session)
+        self._ensure_optimizer_state()
         with self.run.ahead(policy, self.number + 1):
             self._clock.time("train", partial(self._update, policy, selection))
 
@@ -85,7 +89,7 @@ class TrainingCycle:
 
     @cached_property
     def _problems(self) -> Sequence[Problem]:
-        return self.run.epochs.problems_of(self.number)
+        return self.run.epochs.candidates_of(self.number)
 
     @cached_property
     def _training(self) -> TrainSettings:
@@ -112,7 +116,7 @@ class TrainingCycle:
             saved(path)  # `select` does not upload to object storage
         if run.teacher:
             selection = taught(run.session, run.teacher, selection, self._problems)
-        if selection.rows and not self._rows(selection).has_loss(run.training.thoughts):
+        if selection.rows and not self._rows().has_loss(run.training.thoughts):
             selection = selection.as_empty()
         rates = record_rates(
             run.output,
@@ -147,10 +151,10 @@ class TrainingCycle:
         selection: Selection = call([task(select).remote(**arguments)], failure)[0]
         return selection
 
-    def _rows(self, selection: Selection) -> TrainingSet:
+    def _rows(self) -> TrainingSet:
         run = self.run
         return TrainingSet(
-            selection.path,
+            self.folder.samples / TRAINED,
             problems=self._problems,
             system=run.system,
             tokenizer=run.session.tokenizer(self.policies.of(self.number - 1).base),
@@ -158,14 +162,31 @@ class TrainingCycle:
             steps=run.schedule.steps,
         )
 
-    def _update(self, policy: Policy, selection: Selection) -> None:
-        run = self.run
+    def _ensure_optimizer_state(self) -> None:
+        """Waits for the state of the last trained cycle, or computes it again if it was lost."""
+        if pool := self.run.session.trainer_pool:
+            pool.finish_saving()
+        last = CycleFolder(self.run.output, self.number - 1).last_trained()
+        start = CycleFolder(self.run.output, last.number - 1).last_trained()
+        if is_due(last.samples / OPTIMIZER) and (start.adapter.is_dir() or not start.number):
+            self.run.session.report.say(
+                f"raft cycle {last.number}: the optimizer's state was not saved, so it is computed "
+                "again from the cycle's samples"
+            )
+            replace(self, number=last.number)._update(self.policies.of(start.number), None)
+
+    def _update(self, policy: Policy, selection: Selection | None) -> None:
+        """Without a `selection`, repeats a finished training for its optimizer's state."""
+        run, settings = self.run, self._training
+        if selection is None:  # raft.cycles may have grown since, which changes the schedule
+            rate = read_info(self.folder.adapter).training["learning_rate"]
+            settings = settings.model_copy(update={"learning_rate": rate})
         update_policy(
             run.session,
             policy,
-            rows=self._rows(selection).typed_rows(),
+            rows=self._rows().typed_rows(),
             target=self.folder.adapter,
-            settings=self._training,
+            settings=settings,
             stage="raft",
             lineage=digest(run.run_id, self.number),
             cycle=self.number,
@@ -173,10 +194,18 @@ class TrainingCycle:
             data=describe_data(run),
             objective=run.objective,
             sampler=self._sampler,
-            questions=map(question_of, self._problems),
-            facts=self._facts(selection),
+            questions=map(question_of, self._asked(selection)) if selection else (),
+            facts=self._facts(selection) if selection else None,
             optimizer=self._optimizer_folders() if run.schedule.keeps_optimizer else None,
+            # With overlap the engines are busy already, and an older sampler may be deleted.
+            defer_optimizer=bool(selection and not run.rules.overlap)
+            and self._sampler.digest == policy.digest,
         )
+
+    def _asked(self, selection: Selection) -> list[Problem]:
+        """The cycle's own problems, and those that refilled its batch."""
+        own = self.run.epochs.problems_of(self.number)
+        return [*own, *compress(self._problems[len(own) :], selection.judged[len(own) :])]
 
     def _optimizer_folders(self) -> tuple[Path | None, Path]:
         """The folders of the optimizer's state before and after this cycle."""

@@ -31,6 +31,10 @@ def report_selection(run: Opened, selection: Selection) -> None:
             f"{title}: left out is what was trained on in cycles "
             f"{', '.join(map(str, selection.earlier.unreadable))}: it cannot be read"
         )
+    if selection.cycle == 1 and (
+        advice := run.epochs.grouping_advice(selection.health.mean_tokens)
+    ):
+        report.say(f"raft: {advice}")
     report.result(f"{selection.kept} kept")
     run.session.observer.selected(counts, asdict(selection.health))
     for line in selection_warnings(run, selection):

@@ -7,15 +7,18 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
+from itertools import chain
 from pathlib import Path
 
 from haloforge.config.raft import RaftSettings
 from haloforge.errors import HaloforgeError
 from haloforge.model.policy import Policy
 from haloforge.raft import difficulty
+from haloforge.raft.derived import raft_objective
 from haloforge.raft.difficulty import LatestRates, Plan
 from haloforge.raft.epochs import Epochs
-from haloforge.raft.rounds import most_answers, rounds, sizes
+from haloforge.raft.refilling import Refilling
+from haloforge.raft.rounds import Round, most_answers, rounds, sizes
 from haloforge.rollout.settings import Sampling
 from haloforge.runtime.repairing import repair_and_judge
 from haloforge.runtime.sampling import Draw, draw_and_judge, left_of
@@ -50,9 +53,9 @@ class Rollouts:
 
     @property
     def samples_in_cycle(self) -> int:
-        """The maximum number of samples of a cycle, with its repairs."""
+        """The maximum number of samples of a cycle, with its refills and repairs."""
         rules = self.rules
-        problems = rules.problems_in_cycle(len(self.problems))
+        problems = rules.max_problems_in_cycle(len(self.problems))
         return problems * rules.samples_per_prompt * rules.attempts
 
     def cost(self) -> str:
@@ -82,7 +85,7 @@ class Rollouts:
         """Samples the `planned` problems from `policy`, then repairs of what failed."""
         rules, budget, most = self.rules, self.rules.budget, most_answers(self.rules)
         folder, title = self.samples(cycle), f"raft cycle {cycle}"
-        every = self.epochs.problems_of(cycle)
+        every = self.epochs.candidates_of(cycle)
         chosen = {each.problem_id for each in planned.problems}
         if budget:  # else it would leave out the same ones, the last, in each cycle
             every = sorted(every, key=lambda each: digest(title, each.problem_id))
@@ -100,7 +103,8 @@ class Rollouts:
             budget=budget,
         )
         verify = self.session.settings.verify
-        for number, each in enumerate(rounds(folder, problems, rules, verify), 1):
+        all_rounds = chain(rounds(folder, problems, rules, verify), self._refills(cycle))
+        for number, each in enumerate(all_rounds, 1):
             now = replace(
                 draw,
                 samples=each.samples,
@@ -124,6 +128,18 @@ class Rollouts:
                 f"{title}: raft.budget={budget} is used up; training on the samples so far"
                 + (", and may lack repairs" if rules.attempts > 1 else "")
             )
+
+    def _refills(self, cycle: int) -> Iterator[Round]:
+        if spare := self.epochs.spare_of(cycle):
+            rates = self.rates.before(self.output, cycle)
+            allowed = difficulty.plan(spare, rates, cycle, self.rules, self.epochs.epoch_of)
+            yield from Refilling(
+                folder=self.samples(cycle),
+                candidates=self.epochs.candidates_of(cycle),
+                config=self.rules,
+                verify=self.session.settings.verify,
+                objective=raft_objective(self.rules, self.sampling),
+            ).rounds(allowed.problems)
 
     @contextmanager
     def ahead(self, policy: Policy, cycle: int) -> Iterator[None]:

@@ -112,8 +112,12 @@ def rounds(
                 # Of the right answers only the best part is kept.
                 enough = int((rules.max_per_problem - 1) / rules.keep_top_percent) + 1
             known.append(next_round(now, answers, left, most, enough))
-            text = json.dumps({"later": [each._asdict() for each in known[1:]]})
-            write_atomic(folder / ROUNDS, text + "\n")
+            record_rounds(folder, known[1:])
+
+
+def record_rounds(folder: Path, later: Sequence[Round]) -> None:
+    """Writes down the rounds after the first."""
+    write_atomic(folder / ROUNDS, json.dumps({"later": [each._asdict() for each in later]}) + "\n")
 
 
 def later_rounds(folder: Path) -> list[Round]:

@@ -24,11 +24,11 @@ _READ += ["outcome", "reward", "sandbox_tier", "program_hash", "trivial", "custo
 _REWARD_ROUNDING = 1e-6
 _COLUMNS = {"problem": "i", "index": "i", "reward": "f", "outcome": "b"}  # types as in `array`
 _COLUMNS |= {"solved": "b", "draw": "Q", "form": "Q", "shard": "i", "row": "i", "attempt": "b"}
-_COLUMNS |= {"cut_off": "b", "custom": "b"}
+_COLUMNS |= {"cut_off": "b", "custom": "b", "tokens": "i"}
 
 
 class Candidates:
-    """Columns with an entry for each sample that may be trained on, 40 bytes in all.
+    """Columns with an entry for each sample that may be trained on, 44 bytes in all.
 
     `problem` and `outcome` are indices, the latter into OUTCOMES; `draw` breaks ties, `form` is a
     digest of the answer; `shard` and `row` say where its text is; `attempt` is 1 for a first answer
@@ -119,8 +119,9 @@ class Scan:
             return
         answer = answer or self._reader.read(sample, outcome, place, verdict)
         solved = is_solved(outcome, answer.trivial, self.has_tests[place])
+        cut_off = sample["finish_reason"] == "length"
         if self._first_round is None or sample["index"] < self._first_round:
-            self._meter.add(place, answer, sample["num_tokens"], sample["logprob_sum"])
+            self._meter.add(place, answer, sample["num_tokens"], sample["logprob_sum"], cut_off)
             self._rewards[reward] += 1
             self.measured[:, place] += 1, solved
         self.tokens += sample["num_tokens"]
@@ -140,7 +141,6 @@ class Scan:
             self.dropped["trivial"] += 1
             self.candidates.dropped.add("trivial", [place], [sample["index"]])
             return
-        cut_off = sample["finish_reason"] == "length"
         if cut_off and self._best_only:
             self.dropped["cut_off"] += 1
             self.candidates.dropped.add("cut_off", [place], [sample["index"]])
@@ -159,6 +159,7 @@ class Scan:
             attempt=self._attempt,
             cut_off=cut_off,
             custom=custom,
+            tokens=sample["num_tokens"],
         )
 
     def read(self, shards: Sequence[Path], first: int = 0) -> None:

@@ -15,6 +15,7 @@ from haloforge.config.raft import RaftSettings
 from haloforge.console.names import at_fault
 from haloforge.errors import HaloforgeError, InfraError
 from haloforge.raft import training_set
+from haloforge.raft.advantages import advantages
 from haloforge.raft.health import Health
 from haloforge.raft.rounds import first_round
 from haloforge.raft.scan import OUTCOMES, Scan
@@ -154,7 +155,7 @@ def select(
         later[-1].read(found := sample_shards(repairs), len(shards))
         shards += found
     candidates = scan.candidates.arrays()
-    candidates["weight"] = _weights(candidates, objective, scan.has_tests)
+    candidates["weight"] = advantages(candidates, objective, scan.has_tests, rules)
     solved = sum((each.solved for each in later), scan.solved)
     kept = _choose(candidates, scan, solved, rules, objective)
     own = {name: column[kept] for name, column in candidates.items()}
@@ -194,39 +195,6 @@ def select(
     )
 
 
-def _weights(candidates: Columns, objective: Objective, has_tests: Array) -> Array:
-    """The weight of each candidate's loss: 1, or its advantage among those of the same problem and
-    attempt.
-
-    A problem with tests has rewards of 1 and 0: graduated ones would favour the least bad of its
-    wrong answers wherever none is right. A custom verifier's own rewards are used as they are.
-    """
-    problem, attempt = candidates["problem"], candidates["attempt"]
-    if objective.best_only:
-        return np.ones(len(problem))
-    weights = np.zeros(len(problem))
-    solved = objective.pass_fail | has_tests[problem]
-    rewards = np.where(solved, candidates["solved"], candidates["reward"]).astype(np.float64)
-    # Independent of the order of the shards.
-    order = np.lexsort((candidates["index"], attempt, problem))
-    others = np.diff(problem[order]) | np.diff(attempt[order])
-    for group in np.split(order, np.flatnonzero(others) + 1):
-        if (custom := candidates["custom"][group] == 1).any():
-            rewards[group] = _custom(candidates["reward"][group], custom, objective)
-        if len(np.unique(rewards[group])) > 1:
-            weights[group] = objective.advantages(rewards[group])
-    return weights
-
-
-def _custom(rewards: Array, custom: Array, objective: Objective) -> Array:
-    """The rewards of a group in which some are `custom`. An answer without code must not be better
-    than those with negative rewards. Objectives for rewards of 0 and 1 get them in that range."""
-    rewards = np.where(custom | (rewards > 0), rewards, min(0.0, rewards.min())).astype(np.float64)
-    if objective.pass_fail and not 0 <= rewards.min() <= rewards.max() <= 1:
-        return (rewards - rewards.min()) / (np.ptp(rewards) or 1)
-    return rewards
-
-
 def _choose(
     candidates: Columns, scan: Scan, solved: Array, rules: RaftSettings, objective: Objective
 ) -> Array:
@@ -255,8 +223,12 @@ def _choose(
         if rules.max_per_problem is not None:
             drop("over_cap", _place_in_group(problem[kept]) >= rules.max_per_problem)
     if not objective.has_teacher:  # a teacher has something to say about every token
-        drop("cut_off", candidates["cut_off"][kept] == 1)
-        drop("no_advantage", candidates["weight"][kept] == 0)
+        if not rules.train_on_truncated:
+            drop("cut_off", candidates["cut_off"][kept] == 1)
+        # As in TRL, the KL penalty covers all groups, unless refilling has replaced some. It makes
+        # no step alone: near the starting policy, AdamW would scale up its rounding errors.
+        if not (rules.kl_coef and not rules.max_refills and candidates["weight"][kept].any()):
+            drop("no_advantage", candidates["weight"][kept] == 0)
     # Without `best_only` the order is random, as `max_train_samples` may not prefer good answers.
     kept = kept[np.lexsort((draw[kept], -reward[kept] * best_only))]
     if rules.max_train_samples is not None:

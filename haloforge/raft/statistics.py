@@ -112,7 +112,7 @@ def record(run: Path, cycle: int, score: Score | None) -> dict[str, Any]:
         "tokens_per_second": _rate(tokens, worked + repairing),
         "programs_per_second": _rate(judged, worked),
         "training": {name: training[name] for name in _TRAINING}
-        | {name: training.get(name) for name in ("grad_norm", "clipped_fraction")},
+        | {name: training.get(name) for name in ("grad_norm", "clipped_fraction", "kl")},
         "engine_ratio": training.get("engine_ratio"),
         "policy_check": check and check.model_dump(),
         "seconds": {name: round(s, 2) for name, s in StageTimer(folder / SECONDS).seconds.items()},
@@ -164,6 +164,8 @@ def step_line(found: Mapping[str, Any], cycles: int) -> str:
         ("pass rate", selection.get("pass_rate"), ".1%"),
         ("entropy", health.get("nats_per_token"), ".3f"),
         ("length", health.get("mean_tokens"), ".0f"),
+        ("truncated", health.get("truncated"), ".1%"),
+        ("KL", training.get("kl"), ".2g"),
         ("clipped", training.get("clipped_fraction"), ".1%"),
         ("gradient norm", training.get("grad_norm"), ".3g"),
     )

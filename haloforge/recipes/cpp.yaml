@@ -8,6 +8,7 @@ model: smollm2-135m
 language: cpp
 output: runs/cpp
 rollout:
+  seeded: true
   max_tokens: 448
   max_model_len: 4096
 verify:

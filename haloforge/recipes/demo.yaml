@@ -5,6 +5,7 @@ model: smollm2-135m
 language: python
 output: runs/first
 rollout:
+  seeded: true
   max_tokens: 96
   max_model_len: 384
 verify:

@@ -7,6 +7,7 @@
 model: smollm2-135m
 output: runs/mbpp
 rollout:
+  seeded: true
   max_tokens: 192
 verify:
   run_wall_s: 3

@@ -223,7 +223,13 @@ class EngineActor:
         base = base_on_this_node(self._spec.base)
         cores = share_of(sorted(os.sched_getaffinity(0)), *place) if place else own_cores()
         cores = cores[: max(1, int(len(cores) * self._spec.core_share))]
-        spec = dataclasses.replace(self._spec, base=base, cores=cores, seed=secrets.randbits(31))
+        spec = dataclasses.replace(
+            self._spec,
+            base=base,
+            cores=cores,
+            seed=secrets.randbits(31),
+            node_engines=place[1] if place else None,
+        )
         try:
             self._engine = _build(kind, spec)
         except ResourceError as error:

@@ -6,9 +6,12 @@ Inverse transform sampling (Devroye 1986, chapter III.2) needs one number for ea
 """
 
 import os
+from typing import Any
 
 import torch
 from torch.nn.functional import pad
+
+from haloforge.rollout.seeded import RandomStream, sample_seeded
 
 # Set by an engine on a CPU; other users of vLLM keep its own sampler.
 CPU_ENGINE_VARIABLE = "HALOFORGE_CPU_ENGINE"
@@ -27,6 +30,32 @@ def use_cpu_sampler() -> None:
     topk_topp_sampler.compiled_random_sample = draw
     # vLLM would compile this at the first request for log-probabilities, which takes a minute.
     sampler.batched_count_greater_than = lambda rows, values: (rows >= values).sum(-1)
+    _use_random_streams(topk_topp_sampler)
+
+
+def _use_random_streams(sampling: Any) -> None:
+    """Gives each seeded request a `RandomStream`. vLLM would crash when it rewinds a CPU generator,
+    and would draw a number for each entry of the vocabulary."""
+    from vllm.v1.worker.gpu_input_batch import CachedRequestState
+
+    initialize, unseeded = CachedRequestState.__post_init__, sampling.TopKTopPSampler.forward_cpu
+
+    def with_stream(request: Any) -> None:
+        initialize(request)
+        if request.generator is not None:
+            request.generator = RandomStream(request.sampling_params.seed)
+
+    def forward(sampler: Any, logits: torch.Tensor, generators: Any, k: Any, p: Any) -> Any:
+        if not any(isinstance(each, RandomStream) for each in generators.values()):
+            return unseeded(sampler, logits, generators, k, p)
+        logits = sampling.apply_top_k_top_p(logits, k, p)
+        processed = logits if sampler.logprobs_mode == "processed_logits" else None
+        if sampler.logprobs_mode == "processed_logprobs":
+            processed = logits.log_softmax(-1, dtype=torch.float32)
+        return sample_seeded(logits, generators), processed
+
+    CachedRequestState.__post_init__ = with_stream
+    sampling.TopKTopPSampler.forward_cpu = forward
 
 
 def draw(logits: torch.Tensor) -> torch.Tensor:

@@ -13,6 +13,7 @@ from haloforge.model.bases import Base
 from haloforge.model.policy import Policy
 from haloforge.model.precision import cpu_has_bf16
 from haloforge.rollout.settings import RolloutSettings, Sampling
+from haloforge.schema import digest
 from haloforge.verify.blocks import OPENS_REASONING, REASONED
 
 ENGINE_DIED = (RayActorError, OutOfMemoryError, ActorUnschedulableError)
@@ -38,6 +39,15 @@ class Prompt(NamedTuple):
     reasoning: str = ""
     may_reason: bool = True
     """False for plain text that is continued: its writer answers at once."""
+    seed: str | None = None
+    """Decides the completion's random numbers, if it is set."""
+
+    def seed_after(self, num_tokens: int) -> int | None:
+        """The seed of a call that continues after this many generated tokens. A completion may take
+        several calls, which must not repeat each other's random numbers."""
+        if self.seed is None:
+            return None
+        return int(digest(self.seed, len(self.token_ids) + num_tokens), 16) % 2**63
 
 
 @dataclass(frozen=True)
@@ -85,6 +95,8 @@ class EngineSpec:
     core_share: float = 1.0
     left_to_trainers: float = 0.0
     short_cycles: bool = False
+    node_engines: int | None = None
+    """The number of engines on its node, if that is known."""
 
 
 class Engine(Protocol):

@@ -68,6 +68,9 @@ class RolloutSettings(Section):
     upcast_on_cpu: bool = True
     """Compute in float32 on CPUs without bfloat16 instructions, which is faster. On those CPUs,
     vLLM needs false for linear attention models and for gpt-oss."""
+    seeded: bool = False
+    """Derive each sample's random numbers from `seed` and the sample's id, so that a run can be
+    repeated. Rounding can still change a sample. Served models are not seeded."""
 
 
 class Sampling(BaseModel):

@@ -2,35 +2,29 @@
 
 import time
 import warnings
-from collections import deque
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cache, cached_property
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 import numpy as np
 import numpy.typing as npt
 import pyarrow as pa
 import ray
 from ray.actor import ActorHandle
-from ray.exceptions import ObjectLostError
 from ray.util.annotations import RayDeprecationWarning
 
-from haloforge.errors import InfraError, first_line
 from haloforge.groups import HAND_ON_S, group
 from haloforge.model.policy import Policy
 from haloforge.ray_internals import buffer_blocks
 from haloforge.rollout.budget import Budget
-from haloforge.rollout.engine import ENGINE_DIED, Prompt
+from haloforge.rollout.dispatch import Dispatch as Dispatch
+from haloforge.rollout.dispatch import Row as Row
+from haloforge.rollout.engine import Prompt
 from haloforge.rollout.pool import EnginePool
 from haloforge.rollout.settings import Sampling
-from haloforge.schema import SAMPLE_SCHEMA, sample_id
+from haloforge.schema import SAMPLE_SCHEMA, digest, sample_id
 
-Row = TypeVar("Row")
-
-# Requests with the same prompt that go to one engine, which computes the prompt once. More would
-# overload it while others idle.
-_TOGETHER = 16
 _WINDOW = 1.5  # requests in flight over those that an engine runs at once, so that none idles
 _GROUPS_TO_FETCH = 16
 _GROUPS_PER_S = 50  # of all proxies, as each costs the driver some milliseconds
@@ -53,6 +47,7 @@ class Requests:
     samples: int
     prompts: Sequence[Prompt] = ()
     first: int = 0
+    seed: int | None = field(default=None, kw_only=True)
 
     def __len__(self) -> int:
         return len(self.problem_ids) * self.samples
@@ -71,6 +66,14 @@ class Requests:
 
     def prompt(self, number: int) -> Prompt:
         return self.prompts[number // self.samples]
+
+    def seeded_prompt(self, number: int) -> Prompt:
+        """The prompt, with the seed of its sample if the requests have a `seed`."""
+        if self.seed is None:
+            return self.prompt(number)
+        return self.prompt(number)._replace(
+            seed=digest(self.seed, self.sample(number)["sample_id"])
+        )
 
     def sample(self, number: int) -> dict[str, Any]:
         """The fields of the sample of request `number` that are known before it is generated."""
@@ -153,122 +156,6 @@ class Done:
         return np.flatnonzero(~self._answered)[:most].copy()  # a view would keep all in memory
 
 
-class Dispatch(Generic[Row]):
-    """Distributes requests over engines.
-
-    An engine that died gets no requests until its `ready` returns. Of equally busy engines the
-    first one from `engines[first]` on gets a request, so that concurrent dispatches start with
-    different engines.
-    """
-
-    def __init__(
-        self,
-        engines: Sequence[ActorHandle],
-        policy: Policy,
-        sampling: Sampling,
-        restart_timeout_s: float,
-        prompt_of: Callable[[Row], Prompt],
-        first: int = 0,
-    ) -> None:
-        self._prompt_of = prompt_of
-        self._engines = [*engines[first:], *engines[:first]]
-        self._policy, self._sampling = policy, sampling
-        self._restart_timeout_s = restart_timeout_s
-        self._up = set(range(len(engines)))
-        self._none_up_since = time.monotonic()
-        self._in_flight = [0] * len(engines)
-        self._sent: dict[ray.ObjectRef, tuple[int, Row]] = {}
-        self._last: tuple[Prompt | None, int, int] = (None, 0, 0)
-        self._restarting: dict[ray.ObjectRef, int] = {}
-        self._lost = ""
-
-    def answers(
-        self,
-        rows: Iterable[Row],
-        window: int,
-        budget: Budget | None = None,
-        patience_s: float | None = None,
-    ) -> Iterator[list[tuple[Row, dict[str, Any]]]]:
-        """Yields rows with their answers, in groups that finished together, with `window` requests
-        in flight; after `patience_s` without any, an empty group.
-
-        Counts the `budget` down. It keeps no more in flight than that is likely to pay for, and
-        sends none when it is used up. Raises InfraError where no engine is left or none came back
-        in time, and what `generate` raises.
-        """
-        waiting = deque(rows)
-        tokens, answers, most = self._sampling.most_tokens, 1, float(window)
-        while waiting or self._sent:
-            if budget is not None:
-                most = min(window, budget.tokens * answers / tokens)
-                if budget.used_up:
-                    waiting.clear()
-                    if not self._sent:
-                        return
-            while waiting and self._up and len(self._sent) < most:
-                self._send(waiting.popleft())
-            answered = []
-            for reference in self._wait(patience_s):
-                if reference in self._restarting:
-                    self._restarted(self._restarting.pop(reference), reference)
-                    continue
-                engine, row = self._sent.pop(reference)
-                self._in_flight[engine] -= 1
-                try:
-                    answer = ray.get(reference)
-                except (*ENGINE_DIED, ObjectLostError):  # the latter if the answer's node died
-                    waiting.appendleft(row)
-                    if engine in self._up:
-                        self._up.remove(engine)
-                        self._none_up_since = time.monotonic()
-                        self._restarting[self._engines[engine].ready.remote()] = engine
-                else:
-                    answered.append((row, answer))
-                    answers, tokens = answers + 1, tokens + answer["num_tokens"]
-                    if budget is not None:
-                        budget.tokens -= answer["num_tokens"]
-            if answered or patience_s is not None:
-                yield answered
-
-    def _send(self, row: Row) -> None:
-        prompt = self._prompt_of(row)
-        last, engine, together = self._last
-        if prompt is not last or together == _TOGETHER or engine not in self._up:
-            engine, together = min(self._up, key=self._in_flight.__getitem__), 0
-        self._last = prompt, engine, together + 1
-        self._in_flight[engine] += 1
-        answer = self._engines[engine].generate.remote(prompt, self._sampling, self._policy)
-        self._sent[answer] = engine, row
-
-    def _wait(self, patience_s: float | None) -> list[ray.ObjectRef]:
-        """Waits for at least one request to finish or engine to restart or fail; returns all that
-        did by then, or after `patience_s`."""
-        timeout, idle = patience_s, not self._up and not self._sent
-        if idle:
-            waited = time.monotonic() - self._none_up_since
-            timeout = max(0.0, self._restart_timeout_s - waited)
-        awaited = [*self._sent, *self._restarting]
-        if not ray.wait(awaited, num_returns=1, timeout=timeout)[0] and idle:
-            raise InfraError(
-                f"no engine came back within {self._restart_timeout_s:g} s "
-                "(rollout.start_timeout_s): its node is gone or has no room"
-            )
-        return ray.wait(awaited, num_returns=len(awaited), timeout=0)[0]
-
-    def _restarted(self, engine: int, ready: ray.ObjectRef) -> None:
-        try:
-            ray.get(ready)
-        except ENGINE_DIED as error:
-            self._lost = first_line(error)
-        else:
-            self._up.add(engine)
-        if not self._up and not self._restarting:
-            raise InfraError(
-                f"no engine is left, rollout.max_restarts are used up: {self._lost} "
-                "(the run's Ray logs say more)"
-            )
-
-
 def pass_requests(pool: EnginePool) -> int:
     """How many requests, at least, keep the engines busy for nearly all of a pass."""
     return _PASS * len(pool.engines) * _window(pool)
@@ -305,7 +192,9 @@ def rollout(
     place = numbers["part"][0].as_py()
     requests: Requests = ray.get(asked[place])
     sampling_json = sampling.model_dump_json()
-    dispatch = Dispatch[int](engines, policy, sampling, restart_timeout_s, requests.prompt, place)
+    dispatch = Dispatch[int](
+        engines, policy, sampling, restart_timeout_s, requests.seeded_prompt, place
+    )
     samples: list[dict[str, Any]] = []
     looked_at = send_at = 0.0
     patience_s = hand_on_s if hand_on_s > HAND_ON_S else None  # else nothing is held back

@@ -98,6 +98,8 @@ class TransformersEngine(Engine):
                 request.done.set_result(completion)
 
     def _complete(self, batch: list[_Request], sampling: Sampling) -> list[Completion]:
+        from haloforge.rollout.seeded import SeededChoice  # imports torch
+
         torch = self._torch
         pad = self._spec.stop_token_ids[0]
         prompts = [request.prompt.token_ids for request in batch]
@@ -107,6 +109,10 @@ class TransformersEngine(Engine):
         input_ids = torch.tensor(rows, device=self._device)  # [batch, width]
         sampled = sampling.temperature > 0
         drawn: list[Any] = []  # of each step: [batch, 1]
+        seeds, processors = [request.prompt.seed_after(0) for request in batch], []
+        if sampled and any(seed is not None for seed in seeds):
+            choice = SeededChoice(seeds, sampling)
+            sampled, processors, drawn = False, [choice], choice.logprobs
         with torch.inference_mode():
             output = self._model.generate(
                 input_ids=input_ids,
@@ -120,7 +126,8 @@ class TransformersEngine(Engine):
                 pad_token_id=pad,
                 stopping_criteria=[self._calls(batch, drawn)],
                 return_dict_in_generate=True,
-                output_scores=sampling.logprobs,
+                output_scores=sampling.logprobs and not processors,
+                logits_processor=processors,
             )
         tokens = output.sequences[:, width:]  # [batch, new]
         logprobs: list[Any] = [None] * len(batch)

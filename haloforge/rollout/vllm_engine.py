@@ -10,9 +10,10 @@ from uuid import uuid4
 
 from haloforge.errors import InfraError, ResourceError, first_line
 from haloforge.model.architecture import text_values
-from haloforge.model.layout import as_stored
+from haloforge.model.layout import as_stored, tensor_files
 from haloforge.model.policy import Policy
 from haloforge.model.tokenizer import tokenizer_folder
+from haloforge.ray_internals import get_system_memory
 from haloforge.rollout.cpu_norms import CPU_NORMS
 from haloforge.rollout.cpu_sampler import CPU_ENGINE_VARIABLE
 from haloforge.rollout.engine import (
@@ -53,7 +54,7 @@ class VllmEngine(Engine):
         import torch
 
         on_cpu = not torch.cuda.is_available()
-        prepare_process(spec.cores if on_cpu else None)
+        prepare_process(spec.cores if on_cpu else None, not on_cpu and _keeps_pinned(spec))
         given = engine_arguments(spec, on_cpu)
         if on_cpu:
             config = text_values(spec.base.path)
@@ -110,7 +111,12 @@ class VllmEngine(Engine):
         text = prompt.answer_start
         logprobs: list[float] | None = [] if sampling.logprobs else None
         while True:
-            params = self._params(sampling, sampling.max_tokens - len(tokens), prompt.stop)
+            params = self._params(
+                sampling,
+                sampling.max_tokens - len(tokens),
+                prompt.stop,
+                prompt.seed_after(len(tokens)),
+            )
             output = await self._complete(prompt.token_ids + tokens, params, on_first_token)
             on_first_token = None
             text += output.text
@@ -130,12 +136,19 @@ class VllmEngine(Engine):
                 reason = "length" if unfinished else output.finish_reason
                 return Completion(text, tokens, reason, logprobs)
 
-    def _params(self, sampling: Sampling, max_tokens: int, own_stop: tuple[str, ...] | None) -> Any:
+    def _params(
+        self,
+        sampling: Sampling,
+        max_tokens: int,
+        own_stop: tuple[str, ...] | None,
+        seed: int | None = None,
+    ) -> Any:
         from vllm import SamplingParams
         from vllm.sampling_params import RequestOutputKind
 
         at_fence = own_stop is None and sampling.stop_at_fence
-        return SamplingParams(  # without a seed, which crashes the CPU engine
+        return SamplingParams(
+            seed=seed,
             temperature=sampling.temperature,
             top_p=sampling.top_p,
             top_k=sampling.top_k,
@@ -248,8 +261,22 @@ async def prompt_logprobs(llm: Any, token_ids: list[int], adapter: Any) -> list[
     return [by_token[token].logprob for token, by_token in by_position]
 
 
-def prepare_process(cores: Sequence[int] | None) -> None:
-    """Sets environment variables for vLLM before it is imported; `cores` are None for GPUs."""
+def pinned_bytes(weights: float, node_memory: float) -> float:
+    """The host memory that a node's engines keep pinned throughout short cycles, for this many
+    bytes of `weights` in all. It is 0 if that would be more than a quarter of the node's."""
+    return 2 * weights if 2 * weights <= node_memory / 4 else 0.0
+
+
+def _keeps_pinned(spec: EngineSpec) -> bool:
+    if not (spec.short_cycles and spec.sleeps and spec.node_engines):
+        return False
+    weights = sum(path.stat().st_size for path in {*tensor_files(spec.base.path).values()})
+    return pinned_bytes(spec.node_engines * weights, get_system_memory()) > 0
+
+
+def prepare_process(cores: Sequence[int] | None, keep_pinned: bool = False) -> None:
+    """Sets environment variables for vLLM before it is imported; `cores` are None for GPUs.
+    With `keep_pinned`, each sleep reuses the pinned memory of the last one."""
     os.environ[BIND_VARIABLE] = "1"
     os.environ["VLLM_NO_USAGE_STATS"] = "1"
     if cores is not None:
@@ -266,7 +293,10 @@ def prepare_process(cores: Sequence[int] | None) -> None:
         os.environ.setdefault("VLLM_ALLREDUCE_USE_FLASHINFER", "0")
         # A sleeping engine has its weights in pinned memory. By default PyTorch rounds each block
         # up to a power of two, which nearly doubles that, and does not free it afterwards.
-        os.environ.setdefault("PYTORCH_CUDA_ALLOC_CONF", "pinned_max_cached_size_mb:16")
+        # Its `pinned_max_round_threshold_mb` is no way to keep exact sizes: the allocator would
+        # hand out a cached block that is too small (`get_free_block` in CachingHostAllocator.h).
+        if not keep_pinned:
+            os.environ.setdefault("PYTORCH_CUDA_ALLOC_CONF", "pinned_max_cached_size_mb:16")
 
 
 @contextmanager

@@ -16,6 +16,7 @@ from haloforge.model.policy import Policy
 from haloforge.model.probe import store_check
 from haloforge.observe.activity import ENGINE
 from haloforge.rollout.budget import Budget, read_budget
+from haloforge.rollout.dispatch import prefix_order
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.pool import EnginePool
 from haloforge.rollout.settings import Sampling
@@ -109,9 +110,7 @@ def _draw_and_judge(session: Session, draw: Draw) -> bool:
     if draw.repairs:
         keys = [(repair.problem_id, repair.index, repair.parent) for repair in draw.repairs]
         requests = RepairRequests(draw.run, draw.cycle, (), 1, repairs=keys)
-    done = Done(requests)
-    for problem_id, index in committed_keys(draw.folder):
-        done.add(problem_id, index)
+    done = _committed(requests, draw.folder)
     if done.count == len(requests) or _budget_left(draw).used_up:
         how_many, why = "all", ""
         if done.count < len(requests):
@@ -125,9 +124,23 @@ def _draw_and_judge(session: Session, draw: Draw) -> bool:
             prompts = View(draw.repairs, partial(_repair_prompt, store, draw))
         else:
             prompts = _prompts(session, draw, [store.problems[name] for name in names])
-        _sample_missing(store, draw, replace(requests, prompts=prompts), done)
+            order = prefix_order([prompt.token_ids for prompt in prompts])
+            # A budget leaves out the last problems, so their order must stay random.
+            if draw.budget is None and order != sorted(order):
+                prompts = [prompts[index] for index in order]
+                requests = replace(requests, problem_ids=[names[index] for index in order])
+                done = _committed(requests, draw.folder)
+        seed = session.settings.seed if session.settings.rollout.seeded else None
+        _sample_missing(store, draw, replace(requests, prompts=prompts, seed=seed), done)
     compact(draw.folder)
     return done.count < len(requests)
+
+
+def _committed(requests: Requests, folder: Path) -> Done:
+    done = Done(requests)
+    for problem_id, index in committed_keys(folder):
+        done.add(problem_id, index)
+    return done
 
 
 def _sample_missing(store: SampleStore, draw: Draw, requests: Requests, done: Done) -> None:
@@ -171,6 +184,8 @@ def _sample_missing(store: SampleStore, draw: Draw, requests: Requests, done: Do
             committer.add_tables(samples.filter(is_new), verdicts.filter(is_new))
             budget.tokens -= sum(row["num_tokens"] for row in compress(rows, is_new))
             committer.stage.note = engines.note
+            if session.trainer_pool:
+                session.trainer_pool.begin_saving()
 
 
 def _engines(session: Session, draw: Draw, num_samples: int) -> EnginePool:

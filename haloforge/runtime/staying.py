@@ -27,6 +27,7 @@ def staying_workers(session: Session, samples: int) -> Iterator[None]:
         session.trainer_pool = TrainerPool(stays, rests=place.engines_sleep)
         stack.callback(session.trainer_pool.stop)
         yield
+        session.trainer_pool.finish_saving()
 
 
 def make_room_for_trainers(session: Session) -> None:

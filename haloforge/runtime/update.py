@@ -13,6 +13,7 @@ from haloforge.errors import InputError, TrainerMemoryError
 from haloforge.files.jsonl import View
 from haloforge.model.adapter import AdapterInfo, finish_training, installed_versions
 from haloforge.model.card import model_card
+from haloforge.model.layout import ADAPTER
 from haloforge.model.places import places_of
 from haloforge.model.policy import Policy, resolve_policy
 from haloforge.model.trained_on import record_questions
@@ -20,11 +21,12 @@ from haloforge.observe.activity import TRAINER
 from haloforge.placement import Placement
 from haloforge.plan.memory import tuned_for_gpu
 from haloforge.plan.shape import shape_at
+from haloforge.runtime.optimizer_state import is_due, store_state, store_state_later
 from haloforge.runtime.recovery import require_nodes, surviving_node_loss
 from haloforge.runtime.session import Session
 from haloforge.schema import Message, digest
 from haloforge.store.layout import METRICS, OPTIMIZER, TENSORBOARD, training_folder
-from haloforge.store.run import delete_folder, move_durably, read_record, write_atomic
+from haloforge.store.run import read_record, write_atomic
 from haloforge.tasks.chat import ensure_template
 from haloforge.train.metrics import StepMetrics
 from haloforge.train.moments import Moments
@@ -55,6 +57,7 @@ def update_policy(
     sampler: Policy | None = None,
     questions: Iterable[int] = (),
     optimizer: tuple[Path | None, Path] | None = None,
+    defer_optimizer: bool = False,
 ) -> Policy:
     """Trains `policy` (its adapter, or a new one) on `rows`; returns the new policy.
 
@@ -64,7 +67,8 @@ def update_policy(
     `data` and `facts` describe the training data in the model card. `sampler` drew the rows, where
     those are samples. `questions` are the rows' digests by `question_digest`. `optimizer` has the
     folder of the optimizer's state to continue, if there is one, and the folder for its next state.
-    Raises what `train` raises.
+    With `defer_optimizer`, that may be stored later (see `optimizer_state`). If it is due and
+    `target` exists, only the state is made. Raises what `train` raises.
     """
     moments = optimizer and (Moments.read(optimizer[0]) if optimizer[0] else Moments())
     work = training_folder(target)
@@ -86,11 +90,15 @@ def update_policy(
             sampler=(sampler.base.path, sampler.adapter) if sampler else None,
             template=template,
             moments=moments,
+            defer_moments=defer_optimizer,
             **placed,
         )
 
     training_run = _Training(session, policy, len(rows), work, title, start)
     result, batch_size = surviving_node_loss(session, partial(training_run.run, settings))
+    if optimizer and is_due(optimizer[1]) and target.is_dir():
+        store_state(result.path, optimizer[1])
+        return _cleared(result, work, target, policy)
     if cycle and (cut := result.cut_rows + result.dropped_rows):
         session.report.warn(
             f"{title}: warning: {cut:,} of {len(rows):,} samples were cut or left out, although "
@@ -117,14 +125,21 @@ def update_policy(
     shutil.copytree(work / TENSORBOARD, result.path / TENSORBOARD)
     record_questions(result.path, questions, policy.folder or policy.base.path)
     card = model_card(info, data, policy.base.license, not settings.use_lora)
-    if optimizer:  # before the policy, whose folder says that the training has ended
-        delete_folder(optimizer[1])
-        move_durably(result.path / OPTIMIZER, optimizer[1])
+    if optimizer and moments:  # before the policy, whose folder says that the training has ended
+        if session.trainer_pool and not (result.path / OPTIMIZER).is_dir():
+            store_state_later(session.trainer_pool, moments.steps + result.steps, optimizer[1])
+        else:
+            store_state(result.path, optimizer[1])
     finish_training(result.path, target, policy.base, info, card)
-    # Not before the policy is on the disk, as it could be made again from these.
+    return _cleared(result, work, target, policy)
+
+
+def _cleared(result: TrainResult, work: Path, target: Path, policy: Policy) -> Policy:
+    """Deletes the files from which a finished training of `policy` could resume, and returns the
+    new policy."""
     result.checkpoints.clear()
     shutil.rmtree(work)
-    if settings.use_lora:  # without asking the hub for the base again
+    if (target / ADAPTER).is_file():  # without asking the hub for the base again
         return resolve_policy(str(target), lambda _: replace(policy.base, template_options={}))
     return resolve_policy(str(target))
 

@@ -8,6 +8,7 @@ from haloforge.console.names import plural
 from haloforge.errors import InputError
 from haloforge.model.names import check_model
 from haloforge.observe.trackers import check_trackers
+from haloforge.raft.derived import raft_sampling, raft_training
 from haloforge.raft.difficulty import read_history
 from haloforge.runtime.toolchains import check_problems
 from haloforge.schema import Problem
@@ -36,6 +37,8 @@ def check_sft(settings: Settings) -> None:
 def check_raft(settings: Settings) -> int:
     """The number of problems of `raft train`. Raises InputError for inputs that it cannot use."""
     check_trackers(settings.observe)
+    raft_sampling(settings)
+    raft_training(settings)
     for name in (settings.raft.checkpoint, settings.model):
         if name is not None:
             check_model(name)

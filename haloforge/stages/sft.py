@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from haloforge.config import Settings, save_settings
 from haloforge.errors import InputError
+from haloforge.model.architecture import causal_config, config_in
 from haloforge.model.policy import Policy, resolve_policy
 from haloforge.runtime.session import Session
 from haloforge.runtime.update import check_trainable, fitted, is_trained, tuned, update_policy
@@ -19,7 +20,13 @@ from haloforge.store.run import identity_of, open_run, stored_identity
 from haloforge.tasks.chat import encode_example, ensure_template
 from haloforge.tasks.keys import question_digest
 from haloforge.tasks.sft import common_system, hold_out, read_sft
+from haloforge.train.attention import BLOCK_TOKENS
+from haloforge.train.batching import Batching
 from haloforge.train.examples import encode_rows
+from haloforge.train.grouping import grouping_advice
+from haloforge.train.model import model_size
+from haloforge.train.plan import StepPlan, plan_steps, warmup_steps
+from haloforge.train.prefixes import MicroBatches
 from haloforge.train.settings import NOT_LEARNED, TrainSettings
 
 if TYPE_CHECKING:
@@ -102,6 +109,8 @@ def check_lengths(session: Session, policy: Policy, inputs: Inputs) -> list[str]
                 f"the prompts of {dropped:,} {of_all}, such as number {first}, fill "
                 f"train.max_length={limit}; raise it, or set sft.filter_overlong_prompts=true"
             )
+        if purpose == "train" and (advice := _grouping_advice(examples, training)):
+            session.report.say(f"sft: {advice}")
         cut = int((examples.length >= limit).sum())
         if dropped or cut:
             warnings.append(
@@ -109,6 +118,17 @@ def check_lengths(session: Session, policy: Policy, inputs: Inputs) -> list[str]
                 "whose prompt is too long"
             )
     return warnings
+
+
+def _grouping_advice(examples: "Examples", training: TrainSettings) -> str | None:
+    if training.prefix_group_size > 1 or examples.prefixes is None:
+        return None
+    return grouping_advice(
+        "train.prefix_group_size",
+        keys=examples.prefixes,
+        row=lambda number: examples.row(number)[0].tobytes(),
+        batch_size=training.batch_for(),
+    )
 
 
 def inputs_of(settings: Settings, output: Path) -> Inputs:
@@ -155,12 +175,20 @@ class Preview:
     workers: int
     tokenizer: "PreTrainedTokenizerBase | None"
     estimate: "Estimate | None"
+    batching: Batching | None = None
+    """The layout that the model's configuration promises. Workers also try it out."""
+
+    def first_step(self) -> MicroBatches:
+        examples, training = self.examples, self.training
+        plan = plan_steps(examples.lengths(), training, examples.batch, examples.prefixes)
+        if self.batching is None:
+            return plan.micro_batches(0, self.workers, training)
+        return self.batching.micro_batches(examples, plan, 0, self.workers, training)
 
 
 def preview(session: Session, policy: Policy, batch: bool, numbers: bool) -> Preview:
     """What `sft` would train on, with what its first `batch` and its `numbers` need."""
     from haloforge.train.estimate import estimate
-    from haloforge.train.plan import StepPlan, warmup_steps
 
     rows, _, training = read_inputs(session.settings)
     check_trainable(policy, training)
@@ -178,8 +206,19 @@ def preview(session: Session, policy: Policy, batch: bool, numbers: bool) -> Pre
     training = training.on(gpu=place.gpus_per_trainer > 0, longest=int(examples.length.max()))
     warmup_steps(StepPlan.of(examples.lengths(), training).num_steps, training)
     workers = training.workers or 1
-    sizes = None
+    config = causal_config(config_in(policy.base.path), policy.base.name)
+    in_blocks = model_size(config, policy.adapter, training).attends_in_blocks
+    block_tokens = BLOCK_TOKENS["gpu" if place.gpus_per_trainer else "cpu"] if in_blocks else None
+    batching, sizes = Batching(config, shares=True, block_tokens=block_tokens), None
     if numbers:
-        sizes = estimate(examples, dropped, policy.base.path, policy.adapter, training, workers)
+        sizes = estimate(
+            examples,
+            dropped,
+            base_path=policy.base.path,
+            adapter_path=policy.adapter,
+            settings=training,
+            workers=workers,
+            batching=batching,
+        )
     tokenizer = session.tokenizer(policy.base) if batch else None
-    return Preview(examples, training, workers, tokenizer, sizes)
+    return Preview(examples, training, workers, tokenizer, sizes, batching)

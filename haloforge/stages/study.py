@@ -164,7 +164,7 @@ def _settings_digest(settings: Settings, released: bool = False, format_3: bool 
     # Neither the number of engines nor what each chooses to generate at once changes an answer.
     chosen = {"engines"} | ({"max_num_seqs"} if settings.rollout.max_num_seqs is None else set())
     again = {"gradient_checkpointing"} if settings.train.gradient_checkpointing is None else set()
-    rollout = identity_of(settings.rollout, chosen)
+    rollout = identity_of(settings.rollout, chosen | {"seeded"})  # the distribution is the same
     identity = {
         **identity_of(settings, {"seed", "output", "ray", "plan", "observe", "rollout"}),
         **({"rollout": rollout} if rollout else {}),

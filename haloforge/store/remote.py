@@ -14,7 +14,7 @@ One driver at a time: see `lease.py`.
 import json
 import threading
 from collections.abc import Iterable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from functools import partial
 from io import BytesIO
 from pathlib import Path
@@ -26,7 +26,7 @@ from haloforge.schema import digest
 from haloforge.store.atomic import replacing
 from haloforge.store.bucket import Bucket
 from haloforge.store.cache import cache_folder, making
-from haloforge.store.layout import CORRUPT, IDENTITY, LOGS, REPORT, SECONDS, TENSORBOARD
+from haloforge.store.layout import CORRUPT, IDENTITY, LOGS, OPTIMIZER, REPORT, SECONDS, TENSORBOARD
 from haloforge.store.lease import LEASE, Lease
 from haloforge.store.storage import apart, filesystem
 
@@ -192,7 +192,9 @@ class Remote:
                 return self._bucket.upload(file, self._at(name))
 
         optional = _is_optional(name)
-        with self._log_turn if optional else self._turn:  # no commit waits for a log
+        # No commit waits for a log, or for the optimizer's state, which one thread uploads.
+        turn = self._log_turn if optional else self._turn
+        with nullcontext() if path.parent.name == OPTIMIZER else turn:
             waits = not optional if patient is None else patient
             info = self._bucket.ask(send, "written", path.stat().st_size, waits)
             with self._turn:

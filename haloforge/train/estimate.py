@@ -6,9 +6,10 @@ from pathlib import Path
 from transformers import AutoConfig
 
 from haloforge.train.activations import pass_memory
+from haloforge.train.batching import Batching, Flat, sequence_tokens
 from haloforge.train.examples import Examples
 from haloforge.train.model import ModelSize, model_size
-from haloforge.train.plan import StepPlan
+from haloforge.train.plan import StepPlan, plan_steps
 from haloforge.train.settings import TrainSettings
 
 
@@ -40,11 +41,15 @@ def estimate(
     adapter_path: Path | None,
     settings: TrainSettings,
     workers: int,
+    batching: Batching | None = None,
 ) -> Estimate:
     """Exact but for memory, which leaves out the overhead of libraries."""
-    plan = StepPlan.of(examples.lengths(), settings)
-    filled, largest, predicted, masked = _micro_batches(examples, plan, settings, workers)
-    size = model_size(AutoConfig.from_pretrained(base_path), adapter_path, settings)
+    plan = plan_steps(examples.lengths(), settings, examples.batch, examples.prefixes)
+    config = AutoConfig.from_pretrained(base_path)
+    filled, largest, predicted, masked = _micro_batches(
+        examples, plan, settings, workers, batching or Batching(config)
+    )
+    size = model_size(config, adapter_path, settings)
     memory = trainer_memory(size, settings, workers, largest, predicted, masked)
     return Estimate(
         rows=len(examples),
@@ -88,17 +93,17 @@ def trainer_memory(
 
 
 def _micro_batches(
-    examples: Examples, plan: StepPlan, settings: TrainSettings, workers: int
+    examples: Examples, plan: StepPlan, settings: TrainSettings, workers: int, batching: Batching
 ) -> tuple[float, int, int, int]:
     """The share of computed tokens that are not padding, and the most tokens, and tokens with loss,
     of a micro-batch, and the longest sequence with a mask; over the first 100 steps, which are a
     random sample."""
     computed = real = largest = predicted = masked = 0
     for step in range(min(plan.num_steps, 100)):
-        for worker in plan.micro_batches(step, workers, settings):
+        for worker in batching.micro_batches(examples, plan, step, workers, settings):
             for sequences in filter(None, worker):
-                lengths = [sum(int(examples.length[r]) for r in rows) for rows in sequences]
-                size = len(sequences) * max(lengths)
+                lengths = [sequence_tokens(examples, rows) for rows in sequences]
+                size = sum(lengths) if isinstance(sequences, Flat) else len(lengths) * max(lengths)
                 computed += size
                 real += sum(lengths)
                 largest = max(largest, size)

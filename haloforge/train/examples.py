@@ -17,6 +17,7 @@ import pyarrow as pa
 from haloforge.errors import InfraError, InputError
 from haloforge.model.places import HERE, Places
 from haloforge.tasks import chat
+from haloforge.train.grouping import Keys, prefix_key, stacked
 from haloforge.train.record import Encoding, Record, SampledRow, TrainingRow, typed_row
 from haloforge.train.record import encode_sample as encode_sample
 from haloforge.train.record import learned_tokens as learned_tokens
@@ -34,6 +35,7 @@ _ROW_FIELDS = [
     ("batch", pa.int32()),
     ("digest", pa.int64()),
     ("fault", pa.string()),
+    ("prefix", pa.binary()),
 ]
 _ENCODED = pa.schema(
     [
@@ -63,6 +65,7 @@ class Examples:
     digest: str
     batch: npt.NDArray[np.int32] | None = None
     """If the rows name their batches: those with the same number are in one step."""
+    prefixes: Keys | None = None
 
     def __len__(self) -> int:
         return len(self.length)
@@ -211,7 +214,10 @@ def _encoded_table(chunk: _Chunk, encoding: Encoding) -> pa.Table:
             extra["batch"] = record.batch
         # With `end_of_turn` they are only compared, and change nothing that is learned.
         if record.logprobs and not (isinstance(row, SampledRow) and row.end_of_turn):
-            extra["logprobs"] = record.logprobs
+            if record.batch is None:  # as JSON, or stored checkpoints would not be found
+                extra["logprobs"] = record.logprobs
+            else:
+                sha.update(np.asarray(record.logprobs, np.float32).tobytes())
         if extra != {"weight": 1.0}:
             sha.update(json.dumps(extra).encode())
         encoded_rows.append(
@@ -220,6 +226,7 @@ def _encoded_table(chunk: _Chunk, encoding: Encoding) -> pa.Table:
                 "length": len(ids),
                 "num_trained": sum(record.mask),
                 "digest": int.from_bytes(sha.digest()[:8], "little", signed=True),
+                "prefix": prefix_key(ids.tobytes()),
                 "tokens": ids,
                 "trained": record.mask,
                 "logprobs": record.logprobs,
@@ -251,5 +258,6 @@ def _index(encoded: Sequence[tuple[_Index, Any]]) -> Examples:
         blocks=tuple(block for _, block in encoded),
         digest=hashlib.sha256(rows["digest"].to_numpy().tobytes()).hexdigest(),
         batch=None if rows["batch"].null_count else rows["batch"].to_numpy(),
+        prefixes=stacked(each.as_py() for each in rows["prefix"]),
         **{name: rows[name].to_numpy() for name in numbers},
     )

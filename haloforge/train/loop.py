@@ -6,8 +6,8 @@ import time
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass, replace
 from datetime import timedelta
+from io import BytesIO
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import Any
 
 import numpy as np
@@ -27,27 +27,21 @@ from haloforge.train.examples import Examples
 from haloforge.train.failures import check_finite
 from haloforge.train.failures import out_of_memory_named as out_of_memory_named
 from haloforge.train.loss import (
-    NEARLY_EQUAL,
-    Drawn,
     OnPolicy,
-    Reference,
     objective_sum,
-    sampled_ratio,
-    token_logprobs,
 )
 from haloforge.train.metrics import StepMetrics
 from haloforge.train.moments import Moments, moment_files
 from haloforge.train.objectives import Objective
-from haloforge.train.plan import StepPlan, learning_rate, plan_steps
-from haloforge.train.prefixes import as_trees
+from haloforge.train.plan import learning_rate, plan_steps
 from haloforge.train.probe import measure_probe, score_probe
+from haloforge.train.progress import send_file, sending_folder
+from haloforge.train.reading import RowReader
 from haloforge.train.resident import Resident
 from haloforge.train.settings import TrainSettings
 
 PATIENCE_S = 4 * 3600
 """How long workers on CPUs wait for each other, since a single step may take hours there."""
-_READ_ROWS = 64  # packed together on each worker in a pass without gradients
-_COMPARED_ROWS = 16  # of each worker, to hold engines and trainer against each other
 # Steps between two measurements of the probe's rounding errors. They change slowly, and measuring
 # them takes three times as long as the probe itself.
 _ERRORS_EVERY = 10
@@ -62,7 +56,8 @@ class TrainJob:
     user's own configuration, `progress` a handle to `Progress`. `sampler` has the base and the
     adapter that drew the examples, where those are others. `probe` has the tokens of the probe.
     With `moments` the optimizer continues from that state, and its last state is sent too. If it
-    `rests`, the worker then leaves its GPU to an engine until the next job.
+    `rests`, the worker then leaves its GPU to an engine until the next job. If it
+    `defers_moments`, workers that have not been restarted send the state only in a `MomentsJob`.
     """
 
     run: str
@@ -81,6 +76,28 @@ class TrainJob:
     probe: tuple[int, ...] = ()
     moments: Moments | None = None
     rests: bool = False
+    defers_moments: bool = False
+
+
+@dataclass(frozen=True)
+class MomentsJob:
+    """Asks the workers for the optimizer's state, which has made this many `steps`."""
+
+    steps: int
+    progress: Any = None
+
+    def run(self, resident: Resident | None, rank: int) -> None:
+        """Workers that were restarted have lost the state, and send nothing."""
+        if resident is not None:
+            _send_moments(self.progress, resident.engine, self.steps)
+        torch.distributed.barrier()  # every rank must have taken the job before it is closed
+        if rank == 0:
+            ray.get(self.progress.finish.remote())
+
+
+def _send_moments(progress: Any, engine: Any, steps: int) -> None:
+    for name, content in moment_files(engine, steps):
+        send_file(progress, name, BytesIO(content))
 
 
 def train_worker(config: dict[str, Any]) -> None:
@@ -104,6 +121,9 @@ def train_worker(config: dict[str, Any]) -> None:
     timeout = timedelta(seconds=config.get("timeout_s", PATIENCE_S))
     torch.distributed.distributed_c10d.default_pg_nccl_timeout = timeout
     for job in [config["job"]] if "job" in config else _jobs(progress):
+        if isinstance(job, MomentsJob):
+            job.run(resident, rank)
+            continue
         torch.set_num_threads(job.threads)
         try:
             with out_of_memory_named(job.settings):
@@ -113,7 +133,7 @@ def train_worker(config: dict[str, Any]) -> None:
             raise
 
 
-def _jobs(progress: Any) -> Iterator[TrainJob]:
+def _jobs(progress: Any) -> Iterator[TrainJob | MomentsJob]:
     number = 0
     while opened := ray.get(progress.next_job.remote(number)):
         number, job = opened
@@ -131,13 +151,15 @@ class _Worker:
         self._job, self._rank, self._num_workers = job, rank, num_workers
         self._examples: Examples = ray.get(job.examples)
         self._validation: Examples | None = ray.get(job.validation) if job.validation else None
-        self._plan = plan_steps(self._examples.lengths(), settings, self._examples.batch)
+        self._plan = plan_steps(
+            self._examples.lengths(), settings, self._examples.batch, self._examples.prefixes
+        )
         self._steps_before = job.moments.steps if job.moments else 0
         self._continues = resident is not None
         self._ratio: dict[str, float] | None = None
         if resident is None and job.sampler is not None and job.objective.sampled_at is not None:
             self._resident = self._load(*job.sampler)  # which is what the engines had to have
-            self._ratio = self._compare_some(job.objective.sampled_at)
+            self._ratio = self._reader.engine_ratio(job.objective.sampled_at)
             self._resident.destroy()
         self._resident = resident or self._load(
             job.base_path, job.adapter_path, job.objective.teacher
@@ -149,10 +171,15 @@ class _Worker:
             self._probe_at_start = known.trained
         else:
             self._probe_at_start = score_probe(self._engine, job.probe) if job.probe else []
-        self._reference = self._compare() if job.objective.has_ratio else None
+        self._reference = self._kl = None
+        if job.objective.has_ratio:
+            older = job.sampler is not None
+            self._reference = self._reader.reference(job.objective, self._plan, older)
+        if job.objective.kl_coef:
+            self._kl = self._reader.kl_penalty(job.objective, self._plan)
         if job.sampler is None:
             reference, sampled_at = self._reference, job.objective.sampled_at
-            self._ratio = reference.ratio if reference else self._compare_some(sampled_at)
+            self._ratio = reference.ratio if reference else self._reader.engine_ratio(sampled_at)
         self._checkpoints = Checkpoints(job.checkpoints, job.run, settings.save_total_limit)
         self._history: list[dict[str, Any]] = []  # the metrics of all steps, on rank 0
         self._reply: Any = None  # to the metrics that were sent last: whether to stop
@@ -160,6 +187,12 @@ class _Worker:
     @property
     def _engine(self) -> Any:
         return self._resident.engine
+
+    @property
+    def _reader(self) -> RowReader:
+        return RowReader(
+            self._resident, self._examples, self._settings, self._rank, self._num_workers
+        )
 
     def _load(self, base: Path, adapter: Path | None, teacher: Policy | None = None) -> Resident:
         """Loads the policy in these folders of the driver."""
@@ -204,14 +237,15 @@ class _Worker:
         return True
 
     def _send_files(self, steps: int) -> None:
-        """Send the files of the weights after `steps` steps to the driver, one at a time."""
+        """Send the files of the weights after `steps` steps to the driver."""
         from haloforge.train.engine import save_trained
 
-        if self._job.moments is not None:
-            for name, content in moment_files(self._engine, self._steps_before + steps):
-                ray.get(self._job.progress.keep.remote(name, content))
-        with TemporaryDirectory() as folder:
-            save_trained(self._engine, Path(folder))
+        job = self._job
+        is_deferred = job.defers_moments and not ray.get(job.progress.restarts.remote())
+        if job.moments is not None and not is_deferred:
+            _send_moments(job.progress, self._engine, self._steps_before + steps)
+        with sending_folder(job.progress) as folder:
+            save_trained(self._engine, folder)
             if tokens := self._job.probe:
                 start, before = self._probe_at_start, self._resident.probe
                 total = self._steps_before + steps
@@ -219,10 +253,7 @@ class _Worker:
                 probe = measure_probe(self._engine, tokens, start, self._settings, before, keep)
                 self._resident.probe = probe
                 if self._rank == 0:
-                    Path(folder, PROBE).write_text(probe.model_dump_json() + "\n")
-            for path in sorted(Path(folder).iterdir()):
-                if path.suffix in (".json", ".safetensors"):
-                    ray.get(self._job.progress.keep.remote(path.name, path.read_bytes()))
+                    (folder / PROBE).write_text(probe.model_dump_json() + "\n")
 
     def _step(self, step: int) -> StepMetrics | None:
         """Optimizer step number `step`, counted from 0; None where the driver has ended the run.
@@ -237,7 +268,7 @@ class _Worker:
         rate = learning_rate(step, self._plan.num_steps, settings)
         num_trained = self._examples.trained_tokens(self._plan.rows(step))
         means = (total / num_trained for total in self._accumulate(step, num_trained))
-        loss, clipped, ended = self._sum(*means, float(self._is_ended()))
+        loss, clipped, kl, ended = self._sum(*means, float(self._is_ended()))
         if ended:
             return None
         if isinstance(self._reference, OnPolicy):
@@ -261,11 +292,12 @@ class _Worker:
             memory_mb=_memory_mb(),
             engine_ratio=None if step else self._ratio,
             clipped_fraction=clipped if self._reference else None,
+            kl=kl if self._kl else None,
         )
 
-    def _accumulate(self, step: int, num_trained: int) -> tuple[float, float]:
+    def _accumulate(self, step: int, num_trained: int) -> tuple[float, float, float]:
         """Accumulate this worker's gradients for the global batch; returns the sum of its losses,
-        and the number of its tokens whose ratio was clipped.
+        the number of its tokens whose ratio was clipped, and the sum of their KL divergence.
 
         Each micro-batch is scaled by `num_trained`, the batch's tokens with loss, so that the
         gradient does not depend on the split, and by the number of workers, as DeepSpeed averages
@@ -273,30 +305,32 @@ class _Worker:
         """
         from haloforge.train.engine import GradientSums
 
-        engine, teacher = self._engine, self._resident.teacher
+        engine = self._engine
         mean_length = num_trained / len(self._plan.rows(step))
-        objective = self._job.objective, self._reference, mean_length
         total, clipped = torch.zeros(2, dtype=torch.float64, device=engine.device)
         scale = self._num_workers / num_trained
-        micro_batches, sums = self._share(self._examples, self._plan, step), GradientSums(engine)
+        micro_batches, sums = self._reader.micro_batches(self._plan, step), GradientSums(engine)
         for number, sequences in enumerate(micro_batches, 1):
             last = number == len(micro_batches)
             engine.set_gradient_accumulation_boundary(last)
-            loss = objective_sum(engine, self._examples, sequences, *objective, clipped, teacher)
+            loss = objective_sum(
+                engine,
+                self._examples,
+                sequences,
+                objective=self._job.objective,
+                reference=self._reference,
+                mean_length=mean_length,
+                clipped=clipped,
+                teacher=self._resident.teacher,
+                kl=self._kl,
+            )
             if last:
                 sums.put_back()
             engine.backward(loss * scale)
             if not last:
                 sums.take()
             total += loss.detach().double()
-        return float(total), float(clipped)
-
-    def _share(self, examples: Examples, plan: StepPlan, step: int) -> list[list[list[int]]]:
-        """This worker's micro-batches of `step`."""
-        batches = plan.micro_batches(step, self._num_workers, self._settings, self._resident.packs)
-        if self._resident.shares:
-            batches = as_trees(examples, batches, self._settings, self._engine.module.config)
-        return batches[self._rank]
+        return float(total), float(clipped), self._kl.take_total() if self._kl else 0.0
 
     def _validate(self, step: int) -> float | None:
         """Mean loss per token on the validation rows, if a validation is due after `step` steps."""
@@ -304,51 +338,9 @@ class _Worker:
         due = self._settings.eval_steps or plan.steps_per_epoch
         if examples is None or (step % due and step < plan.num_steps):
             return None
-        loss = -sum(float(logprobs.sum()) for _, logprobs in self._read(examples))
+        reader = replace(self._reader, examples=examples)
+        loss = -sum(float(logprobs.sum()) for _, logprobs in reader.logprobs())
         return self._sum(loss)[0] / examples.trained_tokens(range(len(examples)))
-
-    def _compare(self) -> Reference | Drawn | OnPolicy:
-        """The reference for the objective's ratio, to which dropout would add noise: it stays off
-        from here on. Reading all answers takes a third of an epoch, so that is spared if there is
-        only one step, or if some show that the engines' log-probabilities do."""
-        from haloforge.train.model import turn_off_dropout
-
-        turn_off_dropout(self._engine)
-        objective, device = self._job.objective, self._engine.device
-        older = self._job.sampler is not None or self._settings.load_in_4bit
-        if self._plan.num_steps == 1:
-            return OnPolicy(self._examples, device, older)
-        if objective.by_token and not older:
-            ratio = self._compare_some(objective.temperature, older=True)  # all are checked below
-            if ratio and max(abs(ratio["mean"] - 1), ratio["std"]) <= NEARLY_EQUAL:
-                return Drawn(self._examples, device, ratio)
-        logprobs = self._read(self._examples, objective.temperature)
-        return Reference(self._examples, logprobs, device, older)
-
-    def _compare_some(
-        self, temperature: float | None, older: bool = False
-    ) -> dict[str, float] | None:
-        """The trainer's probabilities over the engines', if known, of some answers, sampled at
-        `temperature`; raises if they differ and are not of an `older` policy. Those of a quantized
-        base are others."""
-        if temperature is None or self._settings.load_in_4bit:
-            return None
-        logprobs = self._read(self._examples, temperature, _COMPARED_ROWS)
-        return sampled_ratio(self._examples, logprobs, self._engine.device, older)
-
-    def _read(
-        self, examples: Examples, temperature: float = 1.0, some: int | None = None
-    ) -> Iterator[tuple[list[int], torch.Tensor]]:
-        """This worker's share of `examples`, or of `some` a worker: rows with the log-probabilities
-        of their trained tokens, a micro-batch at a time."""
-        plan = StepPlan(examples.lengths(), (some or _READ_ROWS) * self._num_workers, 1, seed=0)
-        self._engine.eval()
-        for part in range(1 if some else plan.num_steps):
-            for sequences in self._share(examples, plan, part):
-                with torch.no_grad():
-                    logprobs = token_logprobs(self._engine, examples, sequences, temperature)
-                yield [row for sequence in sequences for row in sequence], logprobs
-        self._engine.train()
 
     def _resume(self) -> Position:
         """Restore the newest intact checkpoint; without one, start from the beginning."""

@@ -11,7 +11,10 @@ import torch
 
 from haloforge.errors import InfraError
 from haloforge.model.scoring import score_tokens
+from haloforge.train.attention import Layout
+from haloforge.train.batching import Flat
 from haloforge.train.examples import Examples
+from haloforge.train.kl import KlPenalty
 from haloforge.train.objectives import Objective
 from haloforge.train.output_layer import MicroBatch, logit_transform, score_targets
 from haloforge.train.prefixes import Forest, Indices, Tree
@@ -162,12 +165,14 @@ def objective_sum(
     mean_length: float,
     clipped: torch.Tensor | None = None,
     teacher: Any = None,
+    kl: KlPenalty | None = None,
 ) -> torch.Tensor:
     """The loss of `objective`, summed over the trained tokens of `sequences`; divided by the number
     of those in the batch it is their part of the batch's loss. `mean_length` is the mean number of
     trained tokens of the batch's answers; `reference` is needed where the objective has a ratio.
     The number of tokens whose ratio is clipped, so that they have no gradient, is added to
-    `clipped`. With a `teacher` model, the divergence from it is added to the loss."""
+    `clipped`. With a `teacher` model, the divergence from it is added to the loss, and so is the
+    penalty `kl`."""
     rows = [row for sequence in sequences for row in sequence]
     divergence: torch.Tensor | float = 0.0
     if teacher is not None and rows:
@@ -185,12 +190,13 @@ def objective_sum(
         reference.add(rows, o)
     if reference:
         pool = partial(objective.log_ratio, answer=answer)
-        o, correction = reference.of(rows, pool)
+        o, correction = reference.of(rows, pool if objective.pools_correction else _each)
+        if kl is not None:
+            divergence = divergence + kl.loss(rows, p, ratio=pool(p - o).exp())
         if clipped is not None:
-            ratio, (low, high) = pool(p.detach() - o).exp(), objective.clip
-            clipped += torch.where(weights[answer] > 0, ratio > high, ratio < low).sum()
+            clipped += objective.is_clipped(pool(p.detach() - o).exp(), weights[answer]).sum()
         # Clipping does not bound the ratio of a wrong answer, so the reference is moved up.
-        excess = (pool(p.detach() - o) - log(_MAX_CORRECTION)).clamp(min=0)
+        excess = (pool(p.detach() - o) - log(objective.max_ratio)).clamp(min=0)
         o = o + excess / pool(torch.ones_like(o))
     loss = objective.loss(p, o, weights[answer], answer) * correction + divergence
     return (loss * objective.share(lengths[answer], mean_length)).sum()
@@ -213,17 +219,25 @@ def token_logprobs(
 
 
 def _micro_batch(model: Any, examples: Examples, sequences: list[list[int]]) -> MicroBatch:
+    if isinstance(sequences, Flat):
+        rows = [examples.row(row) for tree in sequences for row in tree]
+        return _forest_batch(model, Forest.of([rows]), sequences.block_tokens)
     if isinstance(sequences[0], Tree):
         trees = [[examples.row(row) for row in tree] for tree in sequences]
         return _forest_batch(model, Forest.of(trees))
     tokens, positions, targets = pack(examples, sequences)
+    if all(len(sequence) == 1 for sequence in sequences):
+        positions[:] = np.arange(positions.shape[1])  # padding that continues a row needs no mask
     sources = np.flatnonzero(targets != IGNORED)
     return MicroBatch(_inputs(model, tokens, positions), sources, targets.flat[sources])
 
 
-def _forest_batch(model: Any, forest: Forest) -> MicroBatch:
-    dtype = getattr(model, "module", model).get_input_embeddings().weight.dtype
+def _forest_batch(model: Any, forest: Forest, block_tokens: int | None = None) -> MicroBatch:
     inputs = _inputs(model, forest.tokens, forest.positions)
+    if block_tokens:
+        layout = Layout(forest.positions[0], forest.ends[0], block_tokens)
+        return MicroBatch(inputs, forest.sources, forest.targets, layout)
+    dtype = getattr(model, "module", model).get_input_embeddings().weight.dtype
     inputs["attention_mask"] = forest.attention_mask(model.device, dtype)
     return MicroBatch(inputs, forest.sources, forest.targets)
 
@@ -283,13 +297,14 @@ def rows_stay_apart(engine: Any) -> bool:
 
 
 @torch.no_grad()
-def trees_are_exact(engine: Any, text: Sequence[int] = ()) -> bool:
+def trees_are_exact(engine: Any, text: Sequence[int] = (), in_blocks: bool = False) -> bool:
     """Whether a prefix tree gives the log-probabilities of separate rows. A model may refuse its
     mask, or look at neighbouring tokens in other ways than attention.
 
     Sums are rounded in another order, so the error is held against the effect of the first branch
     on the second if nothing hides it. `text` should be the tokens of a real text: on others a
-    trained model in bf16 has far larger rounding errors.
+    trained model in bf16 has far larger rounding errors. `in_blocks` tries attention in blocks
+    instead of a dense mask.
     """
     size = 2 * _PROBE_TOKENS
     ids = np.array(text if len(text) >= 3 * size else range(1, 3 * size + 1), np.int32)
@@ -302,10 +317,11 @@ def trees_are_exact(engine: Any, text: Sequence[int] = ()) -> bool:
             torch.tensor(score_tokens(engine, np.concatenate(parts).tolist())[-size:])
             for parts in ([prompt, second], [prompt, first, second])
         )
-        shared = score_targets(engine, _forest_batch(engine, Forest.of([tree])))[0][-size:].cpu()
+        batch = _forest_batch(engine, Forest.of([tree]), _PROBE_TOKENS if in_blocks else None)
+        shared = score_targets(engine, batch)[0][-size:].cpu()
     except torch.OutOfMemoryError:
         raise
-    except (RuntimeError, ValueError, TypeError, IndexError, AssertionError):
+    except (RuntimeError, ValueError, TypeError, IndexError, AssertionError, AttributeError):
         return False
     finally:
         engine.train()

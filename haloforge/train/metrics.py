@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 WATCHED = (
     *("loss", "eval_loss", "lr", "grad_norm", "tokens_per_s", "seconds", "memory_mb"),
-    "clipped_fraction",
+    *("clipped_fraction", "kl"),
 )
 """The metrics that TensorBoard and Ray's metrics show."""
 
@@ -40,6 +40,8 @@ class StepMetrics:
     eval_loss: float | None = None
     engine_ratio: dict[str, float] | None = None
     clipped_fraction: float | None = None
+    kl: float | None = None
+    """The divergence from the starting policy in nats per token, if it is penalized."""
 
 
 class MetricsLog:

@@ -12,6 +12,7 @@ from transformers import AutoModelForCausalLM, BitsAndBytesConfig, PretrainedCon
 
 from haloforge.errors import InputError, ResourceError, first_line
 from haloforge.model.architecture import causal_config, config_in, layer_configs
+from haloforge.train.attention import may_attend_in_blocks
 from haloforge.train.prefixes import attention_window
 from haloforge.train.settings import NEEDS_OF_4BIT, TrainSettings
 from haloforge.train.targets import described, lora_config
@@ -94,6 +95,7 @@ class ModelSize(NamedTuple):
     soft_cap: bool = False
     window: int = 2**31
     """A row with more tokens needs an attention mask even if it is alone."""
+    attends_in_blocks: bool = False
 
 
 def model_size(
@@ -138,6 +140,7 @@ def model_size(
         norm_width=norms // text.num_hidden_layers,
         soft_cap=bool(getattr(text, "final_logit_softcapping", None)),
         window=attention_window(config),
+        attends_in_blocks=may_attend_in_blocks(base.config),
     )
 
 

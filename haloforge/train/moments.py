@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import ray
+from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 from safetensors import SafetensorError
 from safetensors.torch import load, save
 from torch import Tensor
@@ -17,11 +18,25 @@ from haloforge.errors import InputError, first_line
 from haloforge.store.layout import OPTIMIZER
 
 _INDEX = "index.json"
-_SHARD_BYTES = 2**30  # each shard goes through Ray's object store
+_SHARD_BYTES = 2**26  # each shard goes through Ray's object store when new workers read it
+
+
+class _StoredShard(NamedTuple):
+    """A file on the driver's `node`. Only new workers need it, so it is read when they ask."""
+
+    path: Path
+    node: str
+
+    def content(self) -> Any:
+        """An object ref to the file's bytes."""
+        there = NodeAffinitySchedulingStrategy(self.node, soft=False)
+        # A lambda is sent by value, so the task need not import torch.
+        task = ray.remote(num_cpus=0, scheduling_strategy=there)(lambda path: path.read_bytes())
+        return task.remote(self.path)
 
 
 class Moments(NamedTuple):
-    """The state after `steps` optimizer steps; `shards` are object refs to the files' contents."""
+    """The state after `steps` optimizer steps; `shards` are its files, or object refs to them."""
 
     steps: int = 0
     shards: tuple[Any, ...] = ()
@@ -32,7 +47,9 @@ class Moments(NamedTuple):
         """The state that a training left in `folder`. Raises InputError if it is not whole."""
         try:
             index = json.loads((folder / _INDEX).read_text())
-            shards = tuple(ray.put((folder / name).read_bytes()) for name in index["shards"])
+            paths = [(folder / name).resolve(strict=True) for name in index["shards"]]
+            node = ray.get_runtime_context().get_node_id()
+            shards = tuple(_StoredShard(path, node) for path in paths)
             return cls(int(index["steps"]), shards, folder)
         except (OSError, ValueError, KeyError, TypeError) as error:
             raise _unreadable(folder, first_line(error)) from None
@@ -45,13 +62,19 @@ class Moments(NamedTuple):
         state = {f"{WEIGHT}/{name}": weight for name, weight in weights.items()}
         try:
             for shard in self.shards if weights else ():
-                state |= load(ray.get(shard))
-        except SafetensorError as error:
+                content = shard.content() if isinstance(shard, _StoredShard) else shard
+                state |= load(ray.get(content))
+        except (SafetensorError, OSError) as error:
             raise _unreadable(self.folder, first_line(error)) from None
         for key in (f"{kind}/{name}" for kind in MOMENTS for name in weights):
             if key not in state:
                 raise _unreadable(self.folder, f"{key} is missing")
         write_state(engine, state, self.steps)
+
+
+def is_whole(folder: Path) -> bool:
+    """Whether all of a state has arrived in `folder`."""
+    return (folder / _INDEX).is_file()
 
 
 def _unreadable(folder: Path | None, reason: str) -> InputError:

@@ -5,6 +5,7 @@ step, both at the objective's temperature; `answer` is the index of its answer, 
 answer's.
 """
 
+import math
 import runpy
 from difflib import get_close_matches
 from functools import cache
@@ -42,6 +43,13 @@ class Objective:
     """The loss adds the divergence from `teacher`, so every sample is trained on."""
     teacher: "Policy | None" = None
     clip = (0.8, 1.2)
+    max_ratio = 2.0
+    """A larger ratio counts as this one, since clipping does not bound it for a wrong answer."""
+    pools_correction = True
+    """The importance weights for the engines' probabilities are combined as in `log_ratio`."""
+    kl_coef = 0.0
+    start: "Policy | None" = None
+    """The policy that the KL penalty pulls towards."""
     sampled_at: float | None = None
     """Without a ratio, the temperature of the log-probabilities that samples have, if they do: some
     are compared to the trainer's, to notice another policy in the engines."""
@@ -62,6 +70,18 @@ class Objective:
         """Advantages of a problem's answers, [answers]; never called where all rewards are
         equal."""
         return rewards - rewards.mean()
+
+    def set_clipping(self, epsilon_low: float | None, epsilon_high: float | None) -> None:
+        """Replaces the bounds that are given. Raises InputError for one that cannot apply."""
+        low = self.clip[0] if epsilon_low is None else 1 - epsilon_low
+        self.clip = low, self.clip[1] if epsilon_high is None else 1 + epsilon_high
+        if epsilon_high is not None and self.clip[1] >= self.max_ratio:
+            self.max_ratio = math.inf  # otherwise no ratio would reach the bound
+
+    def is_clipped(self, ratio: "Tensor", advantage: "Tensor") -> "Tensor":
+        """Whether clipping changes the loss of each token."""
+        low, high = self.clip
+        return (ratio > high).where(advantage > 0, ratio < low)
 
     def log_ratio(self, change: "Tensor", answer: "Tensor") -> "Tensor":
         """The log of the ratio, [tokens], from `change`, which is p - o."""
@@ -107,10 +127,54 @@ class ReinforceRej(Objective):
 
 
 class Grpo(Objective):
-    """DeepSeekMath (Shao et al., arXiv 2402.03300), without its KL term."""
+    """DeepSeekMath (Shao et al., arXiv 2402.03300). Its KL term needs `kl_coef`."""
 
     def advantages(self, rewards: "Array") -> "Array":
         return (rewards - rewards.mean()) / rewards.std(ddof=1)
+
+
+class Dapo(Grpo):
+    """GRPO with a higher upper bound, averaged over all tokens (Yu et al., arXiv 2503.14476)."""
+
+    clip = (0.8, 1.28)
+    max_ratio = math.inf
+
+    def share(self, length: "Tensor", mean_length: float) -> float:
+        return 1.0
+
+
+class Cispo(Dapo):
+    """REINFORCE weighted by the capped ratio, so that every token keeps a gradient (MiniMax-M1,
+    arXiv 2506.13585; the cap is that of ScaleRL, arXiv 2510.13786)."""
+
+    clip = (0.0, 5.0)
+
+    def set_clipping(self, epsilon_low: float | None, epsilon_high: float | None) -> None:
+        if epsilon_low is not None or (epsilon_high is not None and epsilon_high <= 1):
+            raise InputError(
+                "raft.objective=cispo takes no raft.epsilon_low, and its raft.epsilon_high is the "
+                "cap on the ratio itself: expected more than 1"
+            )
+        self.clip = 0.0, epsilon_high or self.clip[1]
+
+    def is_clipped(self, ratio: "Tensor", advantage: "Tensor") -> "Tensor":
+        return ratio > self.clip[1]
+
+    def loss(self, p: "Tensor", o: "Tensor", advantage: "Tensor", answer: "Tensor") -> "Tensor":
+        return -(p.detach() - o).exp().clamp(max=self.clip[1]) * advantage * p
+
+
+class Gspo(Grpo):
+    """GRPO with one ratio for each answer, the geometric mean over its tokens (Zheng et al., arXiv
+    2507.18071)."""
+
+    clip = (1 - 3e-4, 1 + 4e-4)
+    max_ratio = math.inf
+    pools_correction = False
+
+    def log_ratio(self, change: "Tensor", answer: "Tensor") -> "Tensor":
+        sums = change.new_zeros(len(change)).index_add(0, answer, change)
+        return sums[answer] / answer.bincount()[answer]
 
 
 class DrGrpo(Objective):
@@ -168,6 +232,9 @@ OBJECTIVES: dict[str, type[Objective]] = {
     "rloo": Rloo,
     "maxrl": MaxRl,
     "distill": Distill,
+    "dapo": Dapo,
+    "cispo": Cispo,
+    "gspo": Gspo,
 }
 RAFT = Raft()
 

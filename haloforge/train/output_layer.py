@@ -15,6 +15,7 @@ from torch import Tensor
 from torch.utils.checkpoint import checkpoint
 
 from haloforge.errors import InputError
+from haloforge.train.attention import Layout, attending
 from haloforge.train.distillation import reverse_kl
 
 CHUNK_LOGITS = 2**26
@@ -29,6 +30,7 @@ class MicroBatch(NamedTuple):
     inputs: Mapping[str, Tensor]
     sources: npt.NDArray[np.int64]
     targets: npt.NDArray[np.int64]
+    layout: Layout | None = None
 
 
 class LogitTransform(NamedTuple):
@@ -158,7 +160,7 @@ def _forward(
     own_forward = vars(layer).get("forward")
     layer.forward = lambda states: function(states.flatten(0, 1)[positions])
     try:
-        with layer.register_forward_hook(keep):
+        with layer.register_forward_hook(keep), attending(batch.layout):
             # With a cache, transformers would take a packed sequence for one row.
             output = model(**batch.inputs, use_cache=False)
     finally:

@@ -2,17 +2,20 @@
 
 import heapq
 import math
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from functools import cached_property, lru_cache
+from functools import cached_property
+from typing import Any
 
 import numpy as np
 import numpy.typing as npt
 
 from haloforge.errors import InputError
+from haloforge.train.grouping import Keys, grouped_order
 from haloforge.train.settings import MICRO_BATCH_TOKENS, TrainSettings
 
 _WAYS_TO_PACK = 16  # to try, or up to twice as many
+_LONGEST_PACKED = 1024  # a longer row is cheaper without a mask, in a sequence of its own
 
 
 @dataclass(frozen=True)
@@ -59,55 +62,73 @@ class StepPlan:
         used = min(len(self.lengths), self._num_rows - epoch * len(self.lengths))
         steps = math.ceil(used / self.batch_size)
         first, last = used * place // steps, used * (place + 1) // steps
-        order = _order(self.seed, epoch, len(self.lengths))
-        return [int(row) for row in order[first:last]]
+        if epoch not in self._order:
+            bounds = [used * each // steps for each in range(steps + 1)]
+            self._order.clear()
+            self._order[epoch] = self._order_of(epoch, bounds)
+        return [int(row) for row in self._order[epoch][first:last]]
+
+    @cached_property
+    def _order(self) -> dict[int, npt.NDArray[np.int64]]:
+        """The order of the current epoch, which every step needs."""
+        return {}
+
+    def _order_of(self, epoch: int, bounds: list[int]) -> npt.NDArray[np.int64]:
+        """The rows of an epoch whose steps begin and end at `bounds`."""
+        return np.random.default_rng([self.seed, epoch]).permutation(len(self.lengths))
 
     def micro_batches(
-        self, step: int, num_workers: int, settings: TrainSettings, packed: bool = True
+        self,
+        step: int,
+        num_workers: int,
+        settings: TrainSettings,
+        packed: bool = True,
+        pairs: float = math.inf,
     ) -> list[list[list[list[int]]]]:
         """The step's rows as `[worker][micro-batch][sequence][row]`.
 
-        Workers get about equally many tokens. If `packed`, sequences are about as long as the
-        longest row, or up to twice that where it means less padding; longer ones cost more
-        attention than they save. Else each row is a sequence. Only a single row can make a
+        Workers get about equal work, in which `pairs` attention scores count as one token.
+        If `packed`, rows of at most 1,024 tokens form sequences about as long as the
+        longest of them, or up to twice that if it means less padding; longer ones cost more
+        attention than they save. Any other row is a sequence. Only a single row can make a
         sequence longer than `micro_batch_tokens`. A micro-batch has at most `micro_batch_size`
         sequences, or as many as fit in `micro_batch_tokens`. Workers may get empty ones, as their
         collectives must pair up.
         """
-        loads = self._balanced(self.rows(step), num_workers)
+        lengths = {row: self.lengths[row] for row in self.rows(step)}
+        loads = balanced({row: n * (1 + n / 2 / pairs) for row, n in lengths.items()}, num_workers)
         batches = [self._pack(load, settings, packed) for load in loads]
         most = max(len(worker) for worker in batches)
         return [worker + [[]] * (most - len(worker)) for worker in batches]
 
     def _balanced(self, rows: list[int], parts: int) -> list[list[int]]:
-        """`rows` in `parts` lists: each row, the longest first, goes to the list with the fewest
-        tokens (LPT rule, Graham 1969)."""
-        loads: list[list[int]] = [[] for _ in range(parts)]
-        heap = [(0, part) for part in range(parts)]  # (tokens, part)
-        for row in sorted(rows, key=lambda row: (-self.lengths[row], row)):
-            tokens, part = heap[0]
-            loads[part].append(row)
-            heapq.heapreplace(heap, (tokens + self.lengths[row], part))
-        return loads
+        return balanced({row: self.lengths[row] for row in rows}, parts)
 
     def _pack(
         self, rows: list[int], settings: TrainSettings, packed: bool
     ) -> list[list[list[int]]]:
         """`rows` as micro-batches of sequences, the longest first."""
         most_tokens = settings.micro_batch_tokens or MICRO_BATCH_TOKENS["gpu"]
-        alone = [[row] for row in rows if not packed or self.lengths[row] > most_tokens]
-        short = [row for row in rows if packed and self.lengths[row] <= most_tokens]
+        longest = min(most_tokens, _LONGEST_PACKED) if packed else 0
+        alone = [[row] for row in rows if self.lengths[row] > longest]
+        short = [row for row in rows if self.lengths[row] <= longest]
         sequences = alone + (self._sequences(short, most_tokens) if short else [])
         batches: list[list[list[int]]] = []
         for sequence in sorted(sequences, key=self._tokens, reverse=True):
             limit = settings.micro_batch_size or max(
                 1, most_tokens // self._tokens(batches[-1][0] if batches else sequence)
             )
-            if batches and len(batches[-1]) < limit:
+            if batches and len(batches[-1]) < limit and self._may_join(sequence, batches[-1][0]):
                 batches[-1].append(sequence)
             else:
                 batches.append([sequence])
         return batches
+
+    def _may_join(self, sequence: list[int], widest: list[int]) -> bool:
+        """A sequence must not bring a mask or much padding to a micro-batch of long rows."""
+        if len(widest) > 1 or self._tokens(widest) <= _LONGEST_PACKED:
+            return True
+        return len(sequence) == 1 and self._tokens(sequence) > 0.8 * self._tokens(widest)
 
     def _sequences(self, rows: list[int], limit: int) -> list[list[int]]:
         """`rows` packed into sequences of at most `limit` tokens, with little padding."""
@@ -146,21 +167,60 @@ class GivenBatches(StepPlan):
         return self.batches[step % len(self.batches)]
 
 
+@dataclass(frozen=True, kw_only=True)
+class GroupedRows(StepPlan):
+    """A plan that shuffles groups of `group_size` rows with a common prefix. `prefixes` has the
+    `prefix_key` of each row."""
+
+    prefixes: Keys
+    group_size: int
+
+    def _order_of(self, epoch: int, bounds: list[int]) -> npt.NDArray[np.int64]:
+        return grouped_order(self.prefixes, bounds, self.group_size, [self.seed, epoch])
+
+
 def plan_steps(
-    lengths: Sequence[int], settings: TrainSettings, batch: npt.NDArray[np.int32] | None
+    lengths: Sequence[int],
+    settings: TrainSettings,
+    batch: npt.NDArray[np.int32] | None,
+    prefixes: Keys | None = None,
 ) -> StepPlan:
     """The plan for rows of these lengths. `batch` has the number of each row's batch, if the rows
-    name theirs."""
+    name theirs. `prefixes` are needed for `settings.prefix_group_size`."""
+    if batch is None and prefixes is not None and settings.prefix_group_size > 1:
+        return GroupedRows(
+            lengths,
+            batch_size=settings.batch_for(),
+            epochs=settings.epochs,
+            seed=settings.seed,
+            prefixes=prefixes,
+            group_size=settings.prefix_group_size,
+        )
     if batch is None:
         return StepPlan.of(lengths, settings)
     batches = [np.flatnonzero(batch == number).tolist() for number in np.unique(batch)]
     return GivenBatches(lengths, max(map(len, batches)), settings.epochs, settings.seed, batches)
 
 
-@lru_cache(maxsize=2)
-def _order(seed: int, epoch: int, num_rows: int) -> npt.NDArray[np.int64]:
-    """The rows of an epoch in the order they train; cached, as every step needs it."""
-    return np.random.default_rng([seed, epoch]).permutation(num_rows)
+def balanced(costs: Mapping[int, float], parts: int) -> list[list[int]]:
+    """The keys of `costs` in `parts` lists: each key, the costliest first, goes to the list with
+    the lowest cost (LPT rule, Graham 1969)."""
+    loads: list[list[int]] = [[] for _ in range(parts)]
+    heap = [(0.0, part) for part in range(parts)]
+    for key in sorted(costs, key=lambda key: (-costs[key], key)):
+        cost, part = heap[0]
+        loads[part].append(key)
+        heapq.heapreplace(heap, (cost + costs[key], part))
+    return loads
+
+
+def pairs_per_token(config: Any) -> float:
+    """How many attention scores take as long in training as the matrices do for one token.
+
+    Counted in operations, that is about three times the hidden size for SmolLM2 and Qwen3. The
+    matrices of narrower models than those are no faster in proportion.
+    """
+    return 3.0 * max(512, int(config.get_text_config().hidden_size))
 
 
 def learning_rate(step: int, num_steps: int, settings: TrainSettings) -> float:

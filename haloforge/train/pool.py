@@ -2,6 +2,7 @@
 
 import os
 import threading
+import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -20,8 +21,9 @@ from haloforge.model.architecture import causal_config, config_in
 from haloforge.ray_internals import PlacementGroupCleanerCallback
 from haloforge.store.layout import OPTIMIZER
 from haloforge.train.controller import NoRestartAfterEnd, run_worker
-from haloforge.train.loop import PATIENCE_S, TrainJob
+from haloforge.train.loop import PATIENCE_S, MomentsJob, TrainJob
 from haloforge.train.model import ModelSize, model_size
+from haloforge.train.moments import is_whole
 from haloforge.train.progress import Event, start_progress
 from haloforge.train.rendezvous import MeetingConfig
 from haloforge.train.settings import TrainSettings
@@ -29,7 +31,7 @@ from haloforge.train.stalls import collective_timeout_s
 
 POLL_S = 0.25
 START_ATTEMPTS = 10  # of one minute each, Ray Train's time-out for the placement of workers
-_STOP_S = 30.0
+_STOP_S, _SILENT_S = 30.0, 60.0
 _READ_AT_EACH_STEP = {"learning_rate", "batch_size", "micro_batch_tokens", "epochs"}
 
 Watcher = Callable[[Sequence[Event], int], None]
@@ -49,6 +51,8 @@ class TrainerPool:
         self.stays, self._rests = stays, rests
         self._run: _Run | None = None
         self._holds: Any = None
+        self._saver: threading.Thread | None = None
+        self._may_save = threading.Event()
         self.tuned: dict[str, TrainSettings] = {}
         """Settings that were chosen for its GPUs, by a digest of those that were asked for."""
 
@@ -63,6 +67,7 @@ class TrainerPool:
 
     def run(self, job: TrainJob, scaling: ScalingConfig, folder: Path, watch: Watcher) -> None:
         """Returns when the files of the finished `job` are in `folder`. Raises as `train` does."""
+        self.finish_saving()
         start = job.adapter_path or job.base_path, job.moments and job.moments.folder
         try:
             if self._run is not None:
@@ -72,7 +77,8 @@ class TrainerPool:
                 if died or self._holds != _state(job, scaling, *start):
                     self.stop()
             run = self._run = self._run or _Run(scaling, job, folder)
-            run.train(replace(job, rests=self.stays and self._rests), folder, watch)
+            rests, defers = self.stays and self._rests, self.stays and job.defers_moments
+            run.train(replace(job, rests=rests, defers_moments=defers), folder, watch)
             self._holds = _state(job, scaling, folder, folder / OPTIMIZER)
         except BaseException:
             self.stop()
@@ -80,20 +86,67 @@ class TrainerPool:
         if run.restarts or not self.stays:
             self.stop()
 
+    def save_moments_later(self, steps: int, folder: Path, keep: Callable[[], None]) -> None:
+        """After `begin_saving`, a thread fetches the state that the last job deferred into
+        `folder/optimizer`, and calls `keep`. The state has made this many `steps`."""
+        if (run := self._run) is None:
+            return
+
+        def save() -> None:
+            self._may_save.wait()
+            # The caller then computes the state again, which raises an error that lasts.
+            with suppress(HaloforgeError, OSError, RayError):
+                run.train(MomentsJob(steps), folder, _while_growing(folder / OPTIMIZER))
+                if is_whole(folder / OPTIMIZER):
+                    self._holds[0].extend(_files(folder / OPTIMIZER))
+                    keep()
+
+        self._may_save.clear()
+        self._saver = threading.Thread(target=save, name="moments", daemon=True)
+        self._saver.start()
+
+    def begin_saving(self) -> None:
+        """To be called when the engines are sampling, and no longer wait for the disk."""
+        self._may_save.set()
+
+    def finish_saving(self, timeout_s: float | None = None) -> None:
+        """Waits until a deferred state is saved or lost."""
+        self.begin_saving()
+        if self._saver is not None:
+            self._saver.join(timeout_s)
+
     def stop(self) -> None:
         """Ends the workers; the next job starts others."""
+        self.finish_saving(_STOP_S)
         run, self._run = self._run, None
         if run is not None:
             run.stop()
 
 
+def _while_growing(folder: Path) -> Watcher:
+    """A watcher that raises InfraError if nothing arrives in `folder` for a while. Ray Train would
+    wait ten minutes for a lost node."""
+    files, since = _files(folder), time.monotonic()
+
+    def watch(events: Sequence[Event], restarts: int) -> None:
+        nonlocal files, since
+        if (now := _files(folder)) != files:
+            files, since = now, time.monotonic()
+        if restarts or time.monotonic() - since > _SILENT_S:
+            raise InfraError("the workers did not send the optimizer's state")
+
+    return watch
+
+
+def _files(folder: Path) -> list[tuple[int, int, int]]:
+    """Identifies the tensors in `folder` by what renaming it preserves."""
+    stats = map(Path.stat, sorted(folder.glob("*.safetensors")))
+    return [(stat.st_ino, stat.st_size, stat.st_mtime_ns) for stat in stats]
+
+
 def _state(job: TrainJob, scaling: ScalingConfig, weights: Path, moments: Path | None) -> Any:
-    """All that a worker holds. Files are identified by what renaming their folder preserves."""
-    files = [
-        (stat.st_ino, stat.st_size, stat.st_mtime_ns)
-        for folder in filter(None, (weights, moments))
-        for stat in map(Path.stat, sorted(folder.glob("*.safetensors")))
-    ]
+    """All that a worker holds, beginning with its files."""
+    files = _files(weights) + (_files(moments) if moments else [])
     base = job.base_path if job.settings.use_lora else None
     settings = job.settings.model_dump(exclude=_READ_AT_EACH_STEP)
     workers = scaling.num_workers, scaling.resources_per_worker, scaling.label_selector
@@ -160,7 +213,7 @@ class _Run:
         except RayError:
             return True
 
-    def train(self, job: TrainJob, folder: Path, watch: Watcher) -> None:
+    def train(self, job: TrainJob | MomentsJob, folder: Path, watch: Watcher) -> None:
         progress = self._progress
         _reply(progress.open.remote([ray.put(replace(job, progress=progress))], folder))
         alive = True

@@ -14,7 +14,7 @@ import torch
 
 from haloforge.model.architecture import layer_configs
 from haloforge.train.examples import Examples
-from haloforge.train.plan import StepPlan
+from haloforge.train.plan import StepPlan, pairs_per_token
 from haloforge.train.settings import MICRO_BATCH_TOKENS, TrainSettings
 
 Indices = npt.NDArray[np.int64]
@@ -22,13 +22,33 @@ MicroBatches = list[list[list[list[int]]]]
 """Rows as `[worker][micro-batch][sequence][row]`."""
 Row = tuple[npt.NDArray[np.int32], npt.NDArray[np.bool_]]
 
-_WORTH = 0.8  # trees have longer attention, so they must save at least a fifth of the tokens
+_WORTH = 0.8  # trees must save at least a fifth of the tokens
 _SIZES = 8  # limits on the size of a tree that are tried
 _WINDOWS = ("sliding_window", "attention_chunk_size", "window_size", "max_position_embeddings")
 
 
 class Tree(list[int]):
     """The rows of a sequence that shares their common tokens."""
+
+
+class SortedRows(NamedTuple):
+    """Rows in the order of their tokens, with their `lengths`, and the number of first tokens that
+    each has `shared` with the one before it."""
+
+    rows: list[int]
+    lengths: npt.NDArray[np.int32]
+    shared: Indices
+
+    @classmethod
+    def of(cls, examples: Examples, rows: Sequence[int]) -> "SortedRows":
+        ids = {row: examples.row(row)[0] for row in rows}
+        rows = sorted(rows, key=lambda row: (ids[row].tobytes(), row))
+        return cls(rows, examples.length[rows], _shared_lengths([ids[row] for row in rows]))
+
+    def spans(self, limit: int, start: int, end: int) -> list[tuple[int, int]]:
+        """Divides the rows from `start` to `end` into trees of at most `limit` tokens."""
+        spans = _spans(self.lengths[start:end], self.shared[start:end], limit)
+        return [(start + a, start + b) for a, b in spans]
 
 
 class Forest(NamedTuple):
@@ -86,38 +106,40 @@ def _limits(config: Any, settings: TrainSettings) -> tuple[int, int]:
 def as_trees(
     examples: Examples, packed: MicroBatches, settings: TrainSettings, config: Any
 ) -> MicroBatches:
-    """The rows of `packed` as micro-batches of trees, or `packed` itself if that is about as cheap.
-    `config` is that of the model."""
+    """The rows of `packed` as micro-batches of trees with a dense mask, or `packed` itself if that
+    is cheaper. `config` is that of the model."""
     rows = [row for worker in packed for batch in worker for sequence in batch for row in sequence]
-    ids = {row: examples.row(row)[0] for row in rows}
-    rows.sort(key=lambda row: (ids[row].tobytes(), row))
-    lengths, shared = examples.length[rows], _shared_lengths([ids[row] for row in rows])
+    rows, lengths, shared = SortedRows.of(examples, rows)
     longest, total = int(lengths.max()), int(lengths.sum() - shared.sum())
     usual, maximum = _limits(config, settings)
     if longest > maximum or total > _WORTH * lengths.sum():
         return packed
-    best, least = packed, _WORTH * _slowest(packed, examples.lengths())
+    pairs = pairs_per_token(config)
+    best, least = packed, _slowest(packed, examples.lengths(), pairs, masked=False)
     largest = min(max(usual, 2 * longest), maximum, total)
     # Smaller trees repeat more prompts, but are divided more evenly among the workers.
     for limit in np.linspace(largest, longest, _SIZES if len(packed) > 1 else 1, endpoint=False):
         spans = _spans(lengths, shared, int(limit))
         sizes = [int(lengths[a:b].sum() - shared[a + 1 : b].sum()) for a, b in spans]
         plan = StepPlan(sizes, len(sizes), epochs=1, seed=0)
-        dealt = plan.micro_batches(0, len(packed), settings, packed=False)
-        if (tokens := _slowest(dealt, sizes)) < least:
+        dealt = plan.micro_batches(0, len(packed), settings, packed=False, pairs=pairs / 2)
+        if (cost := _slowest(dealt, sizes, pairs, masked=True)) < least:
             trees: list[list[int]] = [Tree(rows[a:b]) for a, b in spans]
             best = [[[trees[each] for [each] in batch] for batch in worker] for worker in dealt]
-            least = tokens
+            least = cost
     return best
 
 
-def _slowest(batches: MicroBatches, lengths: Sequence[int]) -> int:
-    """The tokens, padding included, of the worker that has the most."""
+def _slowest(batches: MicroBatches, lengths: Sequence[int], pairs: float, masked: bool) -> float:
+    """The cost of the slowest worker in tokens, with padding and attention. Single rows have half
+    the attention, unless all sequences are `masked`."""
 
-    def padded(batch: list[list[int]]) -> int:
-        return len(batch) * max((sum(lengths[row] for row in each) for each in batch), default=0)
+    def cost(batch: list[list[int]]) -> float:
+        width = max((sum(lengths[row] for row in each) for each in batch), default=0)
+        keys = width if masked or any(len(each) > 1 for each in batch) else width / 2
+        return len(batch) * width * (1 + keys / pairs)
 
-    return max(sum(map(padded, worker)) for worker in batches)
+    return max(sum(map(cost, worker)) for worker in batches)
 
 
 def _shared_lengths(rows: Sequence[npt.NDArray[np.int32]]) -> Indices:

@@ -1,19 +1,25 @@
 """The actor through which the driver hands trainings to its workers, and they report back."""
 
 import asyncio
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import Any
+from shutil import copymode
+from tempfile import TemporaryDirectory, gettempdir
+from typing import Any, BinaryIO
 from uuid import uuid4
 
 import ray
 from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
+from safetensors import SafetensorError
 
-from haloforge.errors import HaloforgeError, ResourceError
+from haloforge.errors import HaloforgeError, ResourceError, first_line
 from haloforge.train.metrics import StepMetrics
 
 Event = StepMetrics | list[dict[str, Any]]
 """A step, or the steps after which the workers start."""
+PART_BYTES = 2**25
+"""Files pass through Ray's object store in parts of this size, so that it need not spill."""
 
 
 class Progress:
@@ -62,13 +68,18 @@ class Progress:
         self._events.append(metrics)
         return self._over
 
-    def keep(self, name: str, content: bytes) -> None:
-        """Write a trained file."""
+    def keep(self, name: str, content: bytes, append: bool = False) -> None:
+        """Write a trained file, or the next part of it."""
         try:
             (self._folder / name).parent.mkdir(exist_ok=True)
-            (self._folder / name).write_bytes(content)
+            with (self._folder / name).open("ab" if append else "wb") as file:
+                file.write(content)
         except OSError as error:
             raise ResourceError(f"{self._folder / name}: {error.strerror}") from None
+
+    def folder_on(self, node: str) -> Path | None:
+        """The folder of the open job's files, if it is on this `node`."""
+        return self._folder if node == ray.get_runtime_context().get_node_id() else None
 
     def finish(self) -> None:
         """All files of the open job are written."""
@@ -113,3 +124,29 @@ def start_progress(folder: Path) -> Any:
     # Every worker has a call waiting, and the driver's must get through beside them.
     options = {"scheduling_strategy": here, "name": name, "max_concurrency": 100_000}
     return ray.remote(num_cpus=0, **options)(Progress).remote(folder)
+
+
+def send_file(progress: Any, name: str, file: BinaryIO) -> None:
+    """Sends a trained file from a worker to the driver's node."""
+    for number, part in enumerate(iter(lambda: file.read(PART_BYTES), b"")):
+        ray.get(progress.keep.remote(name, part, append=number > 0))
+
+
+@contextmanager
+def sending_folder(progress: Any) -> Iterator[Path]:
+    """A folder whose weights and JSON files become the trained files. On the driver's node they
+    are only renamed. Raises ResourceError if they cannot be written."""
+    target = ray.get(progress.folder_on.remote(ray.get_runtime_context().get_node_id()))
+    try:
+        with TemporaryDirectory(dir=target and target.parent, prefix=".sending-") as folder:
+            yield Path(folder)
+            for path in [*Path(folder).glob("*.json"), *Path(folder).glob("*.safetensors")]:
+                if target:
+                    (target / path.name).touch()  # safetensors lets only the owner read its files
+                    copymode(target / path.name, path)
+                    path.replace(target / path.name)
+                else:
+                    with path.open("rb") as file:
+                        send_file(progress, path.name, file)
+    except (OSError, SafetensorError) as error:
+        raise ResourceError(f"{target or gettempdir()}: {first_line(error)}") from None

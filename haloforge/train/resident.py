@@ -10,6 +10,8 @@ import torch
 from haloforge.model.places import on_this_node
 from haloforge.model.policy import Policy
 from haloforge.model.probe import Probe
+from haloforge.train.attention import BLOCK_TOKENS, may_attend_in_blocks
+from haloforge.train.batching import Batching
 from haloforge.train.distillation import load_teacher
 from haloforge.train.loss import rows_stay_apart, trees_are_exact
 from haloforge.train.prefixes import attention_window
@@ -45,11 +47,25 @@ class Resident:
         self.shares = self.packs and self._on_all_ranks(
             all(trees_are_exact(each, text) for each in models)
         )
+        in_blocks = self.shares and self._on_all_ranks(
+            all(
+                may_attend_in_blocks(getattr(each, "module", each).config)
+                and trees_are_exact(each, text, in_blocks=True)
+                for each in models
+            )
+        )
         if self.teacher is not None:
-            self.teacher.eval()  # the two trials end in training mode
+            self.teacher.eval()  # the trials end in training mode
             # Trees are sized for the policy's window, and their mask would lift a shorter one.
             own, other = (attention_window(m.config) for m in (self.engine.module, self.teacher))
             self.shares = self.shares and other >= own
+        block_tokens = BLOCK_TOKENS["cpu" if self.engine.device.type == "cpu" else "gpu"]
+        self.batching = Batching(
+            self.engine.module.config,
+            packs=self.packs,
+            shares=self.shares,
+            block_tokens=block_tokens if in_blocks else None,
+        )
         self.probe: Probe | None = None
         self._on_host: dict[torch.nn.Parameter, torch.Tensor] = {}
 

@@ -130,6 +130,10 @@ class TrainSettings(Section):
     adam_epsilon: float | None = Field(None, ge=1e-18, allow_inf_nan=False)
     """AdamW's epsilon. If null, it is 1e-8 for SFT and the `raft` objective, and 1e-15 for the
     other objectives, whose gradients can be far smaller."""
+    prefix_group_size: int = Field(1, ge=1)
+    """Shuffle groups of this many examples that share a prefix, such as a database schema, instead
+    of single examples. A step then computes the prefix once per group. Short cycles use
+    `raft.prefix_group_size` instead."""
 
     def of_stage(self, epochs: float | None, learning_rate: float | None) -> "TrainSettings":
         """These settings with a stage's own values where given. Raises InputError where those

@@ -67,7 +67,8 @@ class TrainResult:
     """Rows that reach `max_length`, where longer ones are cut."""
     grad_norm: float | None = None
     clipped_fraction: float | None = None
-    """Both are means over the steps; see `StepMetrics`."""
+    kl: float | None = None
+    """All three are means over the steps; see `StepMetrics`."""
 
 
 def train(
@@ -91,6 +92,7 @@ def train(
     pool: TrainerPool | None = None,
     nodes: Sequence[str] = (),
     on_wait: Callable[[], None] | None = None,
+    defer_moments: bool = False,
 ) -> TrainResult:
     """Train on `rows`; writes an adapter, or without `settings.use_lora` the model, atomically to
     `output / "trained"`.
@@ -104,6 +106,7 @@ def train(
     the result has its last state in a folder `optimizer`. If all rows have a number in `batch`,
     those with the same number make one step, whatever `settings.batch_size` is. The workers of a
     `pool` stay afterwards, and continue from their memory if the next call starts from this result.
+    With `defer_moments` they may leave out the state, for `pool.save_moments_later` to fetch.
 
     Ray is initialised; `places` maps the paths of models to those on other nodes. Each
     worker reserves `cpus_per_worker`, `gpus_per_worker` where there are GPUs, and the custom
@@ -127,7 +130,7 @@ def train(
     how: dict[str, Any] = {"places": places, "thoughts": settings.thoughts, "template": template}
     examples, dropped = encode_rows(rows, *shape, **how)
     held_out = encode_rows(validation, *shape, "validate", **how)[0] if validation else None
-    plan = plan_steps(examples.lengths(), settings, examples.batch)
+    plan = plan_steps(examples.lengths(), settings, examples.batch, examples.prefixes)
     warmup_steps(plan.num_steps, settings)  # raises before workers start
     scaling = _scaling(settings, cpus_per_worker, gpus_per_worker, steering, nodes)
     settings = settings.on(gpu=scaling.use_gpu, longest=int(examples.length.max()))
@@ -171,6 +174,7 @@ def train(
         sampler=sampler if sampler != (base_path, adapter_path) else None,
         probe=tuple(probe_tokens(tokenizer_in(str(base_path), template))),
         moments=moments,
+        defers_moments=defer_moments,
     )
     try:
         with closing(MetricsLog(output)) as log:
@@ -199,6 +203,7 @@ def train(
         cut_rows=int((examples.length >= settings.max_length).sum()),
         grad_norm=fmean(step.grad_norm for step in log.steps),
         clipped_fraction=fmean(clipped) if clipped else None,
+        kl=fmean(step.kl or 0.0 for step in log.steps) if objective.kl_coef else None,
     )
 
 

@@ -4,6 +4,7 @@
 model: smollm2-135m
 output: runs/sql
 rollout:
+  seeded: true
   max_tokens: 64
   max_model_len: 384
 verify:

@@ -10,8 +10,8 @@ import json
 import os
 import subprocess
 import sys
-from tempfile import TemporaryDirectory
 
+from tests.perf.measuring import checked_out
 from tests.support.isolation import isolated
 from tests.support.paths import ROOT
 
@@ -47,9 +47,7 @@ def measured(tree, samples, *parts):
 
 def main(samples="40000"):
     """Prints the entry; its ratio is the release's time over today's."""
-    with isolated(), TemporaryDirectory() as released:
-        files = subprocess.check_output(["git", "archive", RELEASED], cwd=ROOT)
-        subprocess.run(["tar", "-x", "-C", released], input=files, check=True)
+    with isolated(), checked_out(RELEASED) as released:
         found = {
             "released": measured(released, samples),
             "no coordinators": measured(ROOT, samples),

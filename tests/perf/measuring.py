@@ -6,10 +6,12 @@ import statistics
 import subprocess
 import sys
 import time
+from contextlib import contextmanager
+from tempfile import TemporaryDirectory
 from typing import NamedTuple, TypeVar
 
 from haloforge.model.precision import cpu_has_bf16
-from tests.support.paths import DATA
+from tests.support.paths import DATA, ROOT
 
 _T = TypeVar("_T")
 
@@ -92,3 +94,19 @@ def apart(module, *arguments):
     if done.returncode != 0:
         raise RuntimeError(f"{' '.join(command)} failed:\n{done.stderr}")
     return json.loads(done.stdout.splitlines()[-1])
+
+
+@contextmanager
+def checked_out(commit):
+    """A temporary folder with the files of a commit from this checkout's history."""
+    with TemporaryDirectory() as folder:
+        files = subprocess.check_output(["git", "archive", commit], cwd=ROOT)
+        subprocess.run(["tar", "-x", "-C", folder], input=files, check=True)
+        yield folder
+
+
+def with_package_of(tree, script, *arguments):
+    """The JSON that `script` prints last, if it imports haloforge from the folder `tree`."""
+    command = [sys.executable, "-P", script, *map(str, arguments)]
+    output = subprocess.check_output(command, cwd=tree, env={**os.environ, "PYTHONPATH": str(tree)})
+    return json.loads(output.splitlines()[-1])

@@ -26,6 +26,8 @@ BARS = {
     "train_vs_bare": 0.85,
     "grpo_vs_bare": 0.85,
     "grpo_vs_trl": 2.0,
+    "long_rows": 2.0,
+    "step_to_token": 3.0,
     "many_steps": 0.9,
     "train_two_workers": 1.6,
     "raft_overlap": 0.87,

@@ -13,8 +13,11 @@ from torch.utils._pytree import tree_leaves
 from transformers import AutoModelForCausalLM, masking_utils
 
 from haloforge.train import output_layer
+from haloforge.train.attention import BLOCK_TOKENS
+from haloforge.train.batching import Flat
 from haloforge.train.loss import _micro_batch
 from haloforge.train.model import _with_adapter
+from tests.support.builders.rows import in_memory
 
 
 class Allocations(TorchDispatchMode):
@@ -60,9 +63,10 @@ def _make_fake(model):
     return [*made.values(), *(each.grad for each in made.values() if each.requires_grad)]
 
 
-def peak_bytes(config, settings, sequences, teacher_config=None):
+def peak_bytes(config, settings, sequences, teacher_config=None, prompt=None):
     """The bytes that a micro-batch takes beside weights and their gradients. `sequences` lists the
-    lengths of each sequence's rows. Every token is trained on."""
+    lengths of each sequence's rows. Every token is trained on. If the rows share a `prompt` of some
+    length, they attend in blocks."""
     dtype = torch.bfloat16 if settings.dtype == "bf16" else torch.float32
     with torch.device("meta"):
         model = AutoModelForCausalLM.from_config(config)
@@ -76,6 +80,10 @@ def peak_bytes(config, settings, sequences, teacher_config=None):
     )
     numbers = iter(range(len(lengths)))
     rows = [[next(numbers) for _ in sequence] for sequence in sequences]
+
+    if prompt is not None:
+        ids = [np.where(np.arange(size) < prompt, 0, n + 1) for n, size in enumerate(lengths)]
+        examples, rows = in_memory(ids), Flat(rows, BLOCK_TOKENS["gpu"])
 
     def transform(model):
         cap = getattr(model.config, "final_logit_softcapping", None)

@@ -52,11 +52,11 @@ def test_the_configurations_load(page, tmp_path):
 
 
 def test_the_custom_objective_loads_and_overrides_only_what_exists(tmp_path):
-    [source] = [block for block in blocks("trl-verl.md", "python") if "class Dapo" in block]
-    (tmp_path / "dapo.py").write_text(source)
-    objective = find_objective(f"{tmp_path / 'dapo.py'}:Dapo")
+    [source] = [block for block in blocks("raft.md", "python") if "class Mine" in block]
+    (tmp_path / "mine.py").write_text(source)
+    objective = find_objective(f"{tmp_path / 'mine.py'}:Mine")
     overridden = {name for name in vars(objective) if not name.startswith("_")}
-    assert overridden == {"clip", "share"} and overridden <= set(dir(Grpo))
+    assert overridden == {"advantages"} and overridden <= set(dir(Grpo))
 
 
 def test_every_recipe_is_listed():

@@ -2,12 +2,13 @@
 
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass
+from itertools import chain
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from haloforge.train.batching import sequence_tokens
 from haloforge.train.estimate import Estimate
-from haloforge.train.plan import StepPlan
 from haloforge.train.settings import TrainSettings
 
 if TYPE_CHECKING:
@@ -49,12 +50,10 @@ class Packed:
 
 def first_batch(seen: "Preview") -> Iterator[Packed]:
     """The rows of the first step, packed as they train."""
-    examples, settings = seen.examples, seen.training
-    plan = StepPlan.of(examples.lengths(), settings)
-    for worker, batches in enumerate(plan.micro_batches(0, seen.workers, settings)):
+    for worker, batches in enumerate(seen.first_step()):
         for number, sequences in enumerate(filter(None, batches)):
             for place, rows in enumerate(sequences):
-                tokens = sum(int(examples.length[row]) for row in rows)
+                tokens = sequence_tokens(seen.examples, rows)
                 read = {int(row): _pieces(seen, row) for row in rows}
                 yield Packed(worker, number, place, tokens, read)
 
@@ -103,8 +102,8 @@ def batch_text(seen: "Preview") -> str:
 
 
 def _trained_tokens(seen: "Preview") -> int:
-    plan = StepPlan.of(seen.examples.lengths(), seen.training)
-    return int(seen.examples.trained_tokens(plan.rows(0)))
+    rows = [row for worker in seen.first_step() for batch in worker for row in chain(*batch)]
+    return seen.examples.trained_tokens(rows)
 
 
 def _pieces(seen: "Preview", row: int) -> list[tuple[str, bool]]:

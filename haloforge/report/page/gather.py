@@ -127,7 +127,7 @@ def _cycle(
     if not record:  # a trained cycle may not be in the statistics yet
         facts = mapping(files.record(cycle.recorded / INFO_FILE).get("training"))
         record = _some(facts, "selection", "learning_rate", "warnings")
-        if stepped := _some(facts, "grad_norm", "clipped_fraction"):
+        if stepped := _some(facts, "grad_norm", "clipped_fraction", "kl"):
             record = {**record, "training": stepped}
     return Cycle(
         number=cycle.number,

@@ -20,6 +20,8 @@ _CURVES = {
     "pass rate": (("selection", "pass_rate"), ".1%"),
     "entropy, nats per token": (("selection", "health", "nats_per_token"), ".3f"),
     "tokens per completion": (("selection", "health", "mean_tokens"), ".0f"),
+    "truncated fraction": (("selection", "health", "truncated"), ".1%"),
+    "KL divergence": (("training", "kl"), ".2g"),
     "clipped fraction": (("training", "clipped_fraction"), ".1%"),
     "gradient norm": (("training", "grad_norm"), ".3g"),
 }
@@ -43,8 +45,12 @@ def steps(run: Run) -> Plot | None:
     window = -(-len(cycles) // 20)
     blocks = [cycles[first : first + window] for first in range(0, len(cycles), window)]
     columns = {"cycles": [_span(block) for block in blocks]}
-    chart, grid = svg.canvas(svg.WIDE, 5.0, rows=2, columns=3)
-    for index, (axes, (title, (path, form))) in enumerate(zip(grid, _CURVES.items(), strict=True)):
+    curves = {title: curve for title, curve in _CURVES.items() if _points(cycles, curve[0])}
+    rows = max(1, -(-len(curves) // 3))
+    chart, grid = svg.canvas(svg.WIDE, 2.5 * rows, rows=rows, columns=3)
+    for unused in grid[len(curves) :]:
+        unused.set_visible(False)
+    for index, (axes, (title, (path, form))) in enumerate(zip(grid, curves.items(), strict=False)):
         points = _points(cycles, path)
         values = [*points.values()]
         means = [fmean(values[max(0, end - window) : end]) for end in range(1, len(values) + 1)]
@@ -52,13 +58,18 @@ def steps(run: Run) -> Plot | None:
         look: Any = {"color": svg.BLUE, "lw": 1.6, "marker": "." if window == 1 else ""}
         axes.plot([*points], means, label=f"mean of the last {window}", clip_on=False, **look)
         svg.whole_numbers(axes, [cycle.number for cycle in cycles], at_most=5)
-        svg.styled(axes, x="cycle" if index >= 3 else "", y=title, top=None if any(values) else 1)
+        svg.styled(
+            axes,
+            x="cycle" if index >= len(curves) - 3 else "",
+            y=title,
+            top=None if any(values) else 1,
+        )
         known = ([*_points(block, path).values()] for block in blocks)
         columns[title] = [f"{fmean(each):{form}}" if each else NONE for each in known]
     if window > 1:
         svg.legend(chart, grid[0], 2)
     first, last = ({name: column[end] for name, column in columns.items()} for end in (0, -1))
-    changes = "; ".join(f"{title} {first[title]} to {last[title]}" for title in _CURVES)
+    changes = "; ".join(f"{title} {first[title]} to {last[title]}" for title in curves)
     finding = f"From cycle {first['cycles']} to cycle {last['cycles']}: {changes}."
     table = svg.by_column("Means over cycles", columns)
     return svg.drawn(chart, "steps", "On-policy steps", finding, table, wide=True)

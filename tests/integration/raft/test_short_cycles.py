@@ -8,10 +8,12 @@ import sys
 import pyarrow.parquet as pq
 import pytest
 
+from haloforge.runtime.optimizer_state import is_due
 from haloforge.store import remote
-from haloforge.store.layout import STATISTICS, TRAINED, CycleFolder
+from haloforge.store.layout import OPTIMIZER, STATISTICS, TRAINED, CycleFolder
 from haloforge.tasks.chat import tokenizer_in
 from tests.support.builders.tiny import ONE_OR_TWO, make_scripted_model
+from tests.support.processes import wait_until
 from tests.support.runs import jsonl, sample_ids
 from tests.support.stored_run import RUN, stored
 
@@ -83,3 +85,32 @@ def test_workers_that_stay_leave_room_for_scores_repairs_and_overlap(tmp_path):
         prompt = tokenizer.decode(row["prompt_ids"])
         assert f"Way {row['problem_id'][1:]}." in prompt
         assert ("print(2)" in prompt) == (row["parent"] is not None)
+
+
+def test_a_seeded_recipe_gives_the_same_weights_if_a_kill_takes_the_optimizer_state(tmp_path):
+    model = make_scripted_model(tmp_path / "base", *ONE_OR_TWO)
+    problems = [
+        {"problem_id": f"p{n}", "prompt": f"Way {n}.", "language": "python"}
+        | {"tests": [{"stdin": "", "stdout": output}]}
+        for n, output in enumerate("131313")
+    ]
+    settings = (*SETTINGS, "rollout.seeded=true", "raft.kl_coef=0.1", "raft.max_refills=2")
+    command = [sys.executable, "-m", "haloforge", "raft", "train", "--objective", "dapo"]
+    command += ["--model", model, "--prompts", jsonl(tmp_path / "problems.jsonl", problems)]
+    command += ["--cycles", "4", "--problems-per-cycle", "2", "--samples-per-prompt", "16"]
+    command += [word for setting in settings for word in ("--set", setting)]
+    whole, killed = tmp_path / "whole", tmp_path / "killed"
+    with subprocess.Popen([*command, "--output", killed]) as driver:
+        second = CycleFolder(killed, 2)
+        wait_until(lambda: second.adapter.is_dir() or driver.poll() is not None, 300, 0.005)
+        driver.kill()
+    assert is_due(second.samples / OPTIMIZER)
+    for output in (whole, killed):
+        done = subprocess.run([*command, "--output", output], capture_output=True, text=True)
+        assert done.returncode == 0, done.stderr
+        assert done.stderr.count("computed again") == (output == killed)
+        assert not [*output.glob("*/optimizer.due")]
+    assert ", truncated 0.0%, KL " in done.stderr
+    assert sample_ids(whole) == sample_ids(killed) and len(sample_ids(whole)) > 4 * 2 * 16
+    for name in ("cycle_4_final/adapter_model", "cycle_4/optimizer/00000"):
+        assert len({(run / f"{name}.safetensors").read_bytes() for run in (whole, killed)}) == 1

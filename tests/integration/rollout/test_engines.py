@@ -78,12 +78,15 @@ def test_a_swap_drains_first_and_mixes_no_answer(pool, policies, tmp_path):
     assert texts(complete(pool, merged(policies[1], tmp_path / "merged", "fp32"))) == by_tuned
 
 
-def test_tokens_come_with_the_probability_that_they_were_drawn_with(pool, policies, tmp_path):
+@pytest.mark.parametrize("seed", [None, "seed"])
+def test_tokens_come_with_the_probability_that_they_were_drawn_with(pool, policies, tmp_path, seed):
     import torch
     from transformers import AutoModelForCausalLM
 
     sampling = GREEDY.model_copy(update={"temperature": 0.7, "max_tokens": 24, "logprobs": True})
-    answer = ray.get(pool.engines[0].generate.remote(PROMPTS[0], sampling, policies[1]))
+    answer = ray.get(
+        pool.engines[0].generate.remote(PROMPTS[0]._replace(seed=seed), sampling, policies[1])
+    )
     whole = merged(policies[1], tmp_path / "merged", "fp32").base.path
     model = AutoModelForCausalLM.from_pretrained(whole, dtype=torch.float32)
     asked, written = PROMPTS[0].token_ids, answer["token_ids"]
@@ -92,6 +95,20 @@ def test_tokens_come_with_the_probability_that_they_were_drawn_with(pool, polici
     assert answer["logprobs"] == pytest.approx(expected.tolist(), abs=1e-3)
     assert answer["logprob_sum"] == pytest.approx(sum(answer["logprobs"]))
     assert 0 < answer["num_tokens"] == len(written)
+
+
+def test_a_seeded_completion_is_the_same_in_any_batch(pool, policies):
+    changes = {"temperature": 1.5, "top_k": 50, "max_tokens": 24, "logprobs": True}
+
+    def sampled(*seeds):
+        prompts = [Prompt([*range(5, 205)], seed=seed) for seed in seeds]
+        how = GREEDY.model_copy(update=changes), policies[0]
+        answers = ray.get([pool.engines[0].generate.remote(each, *how) for each in prompts])
+        return [tuple(answer["token_ids"]) for answer in answers]
+
+    together = sampled(None, *"abcdefghijk", None)
+    assert len({*together}) == 13
+    assert sampled("k") + sampled("b", "a") == [together[n] for n in (11, 2, 1)]
 
 
 def test_an_answer_ends_before_the_first_of_its_stops(pool, policies):

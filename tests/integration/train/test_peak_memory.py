@@ -49,3 +49,21 @@ def test_the_estimate_is_near_the_peak_and_hardly_below_it(case):
     ratio = sum(items.values()) / peak
     print(f"{case}: the peak is {peak / 2**30:.2f} GiB, and the estimate {ratio:.3f} times that")
     assert 0.95 <= ratio <= 1.15
+
+
+@pytest.mark.parametrize(
+    "given, prompt, completions",
+    [
+        (KEEP, 200, [800] * 5),
+        (KEEP, 200, [200] * 20),
+        (KEEP, 1500, [500] * 8),
+        (RECOMPUTE, 8000, [1000] * 8),
+    ],
+)
+def test_attention_in_blocks_stays_within_the_estimate(given, prompt, completions):
+    config = AutoConfig.for_model(**QWEN3)
+    settings, tokens = TrainSettings(**given | RECIPE), prompt + sum(completions)
+    rows = [prompt + each for each in completions]
+    peak = peak_bytes(config, settings, [rows], prompt=prompt)
+    size, mask = model_size(config, None, settings), min(tokens, 2 * max(rows))
+    assert sum(pass_memory(size, settings, tokens, tokens, mask).values()) / peak >= 0.95

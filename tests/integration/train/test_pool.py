@@ -3,6 +3,7 @@
 import psutil
 import pytest
 
+from haloforge.runtime.optimizer_state import is_due, store_state_later
 from haloforge.store.layout import OPTIMIZER
 from haloforge.train.moments import Moments
 from haloforge.train.pool import TrainerPool
@@ -88,3 +89,23 @@ def test_without_moments_the_same_workers_have_a_new_optimizer(tiny_model, tmp_p
     restarted = train(rows, tiny_model, tmp_path / "first/trained", tmp_path / "restarted", *given)
     assert seen[0] & seen[1]
     assert_same(weights(adapter), weights(restarted.path), 1e-4 * RATE)
+
+
+def test_a_deferred_state_arrives_later_and_stays_due_if_the_workers_die(
+    tiny_model, tmp_path, pool
+):
+    adapter, moments, seen = None, Moments(), []
+    for step in range(3):
+        arguments = group(step), tiny_model, adapter, tmp_path / str(step), *how()
+        adapter = train(*arguments, moments=moments, pool=pool, defer_moments=True).path
+        state = tmp_path / str(step) / OPTIMIZER
+        store_state_later(pool, step + 1, state)
+        assert is_due(state) and not (adapter / OPTIMIZER).exists()
+        seen.append(workers())
+        if step == 2:
+            psutil.Process(max(seen[-1])).kill()
+        pool.finish_saving()
+        if step < 2:
+            moments = Moments.read(state)
+        assert is_due(state) == (step == 2) != state.exists()
+    assert seen[0] & seen[1] & seen[2]

@@ -97,5 +97,8 @@ def pretend_device():
             (torch.distributed.distributed_c10d, "_get_object_coll_device", lambda *_: str(GPU)),
         ):
             stack.enter_context(patch.object(owner, name, function))
+        # Checkpointing compares devices in the backward pass too, in which `Calls` is not active.
+        checks = torch.utils.checkpoint._allowed_determinism_checks_to_fns
+        stack.enter_context(patch.dict(checks, default=lambda x: (x.shape, x.dtype, device_of(x))))
         stack.enter_context(Calls(stack.enter_context(Kernels())))
         yield

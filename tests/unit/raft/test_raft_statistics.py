@@ -38,7 +38,7 @@ def test_a_cycle_s_record(tmp_path):
     assert (found["generated_tokens"], found["tokens_per_second"]) == (450, 90.0)
     assert found["programs_per_second"] == 1.8
     trained = {name: TRAINED[name] for name in TRAINED if name != "restarts"}
-    assert found["training"] == trained | {"grad_norm": None, "clipped_fraction": None}
+    assert found["training"] == trained | {"grad_norm": None, "clipped_fraction": None, "kl": None}
     assert found["failures"] == {"infra_errors": 1, "engine_restarts": 3, "trainer_restarts": 2}
     assert found["seconds"] == {"saved_to_first_token": 4.0}
     measures = found["held_out"]["measures"]["pass@1"]

@@ -13,7 +13,7 @@ from haloforge.config import load_settings
 from haloforge.errors import InputError
 from haloforge.groups import group, judged_group, judged_in, samples_of
 from haloforge.rollout import budget as budgets
-from haloforge.rollout import stage
+from haloforge.rollout import dispatch, stage
 from haloforge.rollout.budget import Budget, read_budget
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.pool import EnginePool
@@ -85,7 +85,8 @@ def sample(tmp_path, monkeypatch):
     }.items():
         monkeypatch.setattr(coordinators, name, stand_in)
     monkeypatch.setattr(sampling, "_prompts", lambda _, __, asked: [Prompt([1])] * len(asked))
-    monkeypatch.setattr(stage, "ray", ray)
+    for module in (stage, dispatch):
+        monkeypatch.setattr(module, "ray", ray)
     monkeypatch.setattr(stage, "HAND_ON_S", 0)
     monkeypatch.setattr(EnginePool, "restarts", lambda pool: 0)
     monkeypatch.setattr(EnginePool, "facts", lambda pool, timeout_s: [])

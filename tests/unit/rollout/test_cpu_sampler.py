@@ -4,6 +4,7 @@ import pytest
 import torch
 
 from haloforge.rollout.cpu_sampler import draw
+from haloforge.rollout.seeded import RandomStream, sample_seeded
 
 CHI2_999 = {9: 27.9, 999: 1143.9}  # 99.9% quantiles of chi-squared, by degrees of freedom
 
@@ -92,3 +93,13 @@ def test_only_the_likeliest_are_drawn(monkeypatch, top_k, top_p, support):
     drawn, ordered = sampled(monkeypatch, top_k, top_p)
     assert drawn == support
     assert ordered
+
+
+def test_seeded_frequencies_are_those_of_the_softmax():
+    logits, tokens = torch.full((700,), -torch.inf), torch.arange(10) * 77
+    logits[tokens] = torch.linspace(0, 3, 10)
+    streams = {row: RandomStream(row) for row in range(100)}
+    drawn = torch.cat([sample_seeded(logits.repeat(100, 1), streams) for _ in range(100)])
+    counts, expected = drawn.bincount()[tokens], logits.softmax(-1)[tokens] * len(drawn)
+    assert counts.sum() == len(drawn)
+    assert ((counts - expected) ** 2 / expected).sum() < CHI2_999[9]

@@ -210,3 +210,13 @@ TrainSettings.adam_beta2: 0.999
 TrainSettings.adam_epsilon: null
 SftSettings.filter_overlong_prompts: true
 RaftSettings.filter_overlong_prompts: false
+RolloutSettings.seeded: false
+TrainSettings.prefix_group_size: 1
+RaftSettings.epsilon_low: null
+RaftSettings.epsilon_high: null
+RaftSettings.kl_coef: 0.0
+RaftSettings.overlong_buffer: null
+RaftSettings.overlong_penalty: 1.0
+RaftSettings.train_on_truncated: false
+RaftSettings.max_refills: 0
+RaftSettings.prefix_group_size: 1

@@ -12,11 +12,11 @@ from haloforge.model.places import HERE
 from haloforge.model.policy import resolve_policy
 from haloforge.model.scoring import score_tokens
 from haloforge.train import loop, loss, output_layer
+from haloforge.train.attention import BLOCK_TOKENS, Layout
 from haloforge.train.examples import encode_rows
 from haloforge.train.model import load_policy
 from haloforge.train.moments import Moments
 from haloforge.train.objectives import OBJECTIVES
-from haloforge.train.prefixes import Forest
 from haloforge.train.record import Record
 from haloforge.train.resident import Resident
 from haloforge.train.settings import TrainSettings
@@ -46,6 +46,7 @@ def train(tiny_model, tmp_path, monkeypatch):
         monkeypatch.setattr(ray, name, lambda value: value)
     monkeypatch.setattr("gc.collect", lambda: 0)  # it takes seconds in the process of the tests
     monkeypatch.setattr(output_layer, "CHUNK_LOGITS", 5 * 384)
+    monkeypatch.setitem(BLOCK_TOKENS, "cpu", 6)
     sampler, numbers = load_policy(tiny_model, None, TrainSettings()).eval(), count()
 
     def run(name="dr-grpo", prompt=20, steps=1, resident=None, adapter=None, moments=None, **given):
@@ -57,10 +58,12 @@ def train(tiny_model, tmp_path, monkeypatch):
         ]
         objective, folder = OBJECTIVES[name](), tmp_path / str(next(numbers))
         objective.teacher = resolve_policy(str(tiny_model)) if objective.has_teacher else None
+        objective.kl_coef = given.pop("kl_coef", 0)
         (folder / "optimizer").mkdir(parents=True)
         progress = MagicMock()
         progress.push.remote.return_value = False
-        progress.keep.remote = lambda file, content: (folder / file).write_bytes(content)
+        progress.keep.remote = lambda file, content, append: (folder / file).write_bytes(content)
+        progress.folder_on.remote.return_value = None
         lora = {"rank": 2, "target_modules": ["v_proj"]}
         job = loop.TrainJob(
             run="run",
@@ -89,6 +92,7 @@ def train(tiny_model, tmp_path, monkeypatch):
     [
         {"name": "raft", "prompt": 1, "micro_batch_tokens": 10, "save_steps": 1},
         {"name": "rloo", "steps": 2, "zero_stage": 2},
+        {"name": "gspo", "prompt": 2, "kl_coef": 0.1},
         {"name": "distill", "zero_stage": 1},
     ],
     ids=lambda given: given["name"],
@@ -104,7 +108,8 @@ def test_only_the_adapter_stays_on_the_gpu_after_a_job(train, given):
 def test_a_persistent_worker_and_a_restarted_one_take_the_same_step(train):
     with pretend_device():
         resident, first = train(moments=Moments())
-        start = {"adapter": first, "moments": Moments.read(first / "optimizer")}
+        shards = [path.read_bytes() for path in first.glob("optimizer/*.safetensors")]
+        start = {"adapter": first, "moments": Moments(1, shards)}
         kept, restarted = (train(resident=each, **start)[1] for each in (resident, None))
     assert_same(weights(kept), weights(restarted), 1e-9)
 
@@ -125,7 +130,7 @@ def on_host(function):
     ("owner", "name", "fault"),
     [
         (loss.OnPolicy, "of", on_host(loss.OnPolicy.of)),
-        (Forest, "attention_mask", on_host(Forest.attention_mask)),
+        (Layout, "mask", on_host(Layout.mask)),
         (Resident, "wake", Resident.rest),
         (loop._Worker, "_sum", lambda _, *sums: torch.distributed.all_reduce(torch.tensor(sums))),
     ],

@@ -14,8 +14,9 @@ from torch.nn.functional import cross_entropy
 from haloforge.config import load_settings
 from haloforge.errors import InfraError, InputError
 from haloforge.raft.derived import raft_objective, raft_sampling
+from haloforge.train.batching import Batching
 from haloforge.train.examples import encode_rows
-from haloforge.train.loop import _Worker
+from haloforge.train.kl import KlPenalty
 from haloforge.train.loss import (
     IGNORED,
     Drawn,
@@ -28,6 +29,7 @@ from haloforge.train.loss import (
 )
 from haloforge.train.model import turn_off_dropout
 from haloforge.train.objectives import OBJECTIVES, find_objective
+from haloforge.train.reading import RowReader
 from haloforge.train.settings import TrainSettings
 from tests.support.builders.adapters import random_adapter
 
@@ -78,7 +80,7 @@ def alone(model, samples, temperature):
     return found
 
 
-def by_trl(name, p, o, mask, advantages, correction):
+def by_trl(name, p, o, mask, advantages, correction, start=None, **config):
     """The loss by the code of TRL's trainers, in a stand-in that has their default settings and the
     log-probabilities `p`. All are [answers, tokens], but the advantages."""
     from trl import GRPOConfig, GRPOTrainer, RLOOTrainer
@@ -93,14 +95,18 @@ def by_trl(name, p, o, mask, advantages, correction):
         args=GRPOConfig,
         aux_loss_enabled=False,
         model=SimpleNamespace(training=False),
-        accelerator=SimpleNamespace(gather=lambda x: x, reduce=lambda x, reduction: x),
+        accelerator=SimpleNamespace(
+            gather=lambda x: x, reduce=lambda x, reduction: x, num_processes=1
+        ),
         _entropy_bonus_enabled=False,
         _metrics={"eval": defaultdict(list)},
         _get_per_token_logps_and_entropies=lambda *_, **__: (p, torch.zeros_like(p), None),
     )
+    vars(trainer).update(config)
     inputs = dict.fromkeys(["prompt_ids", "prompt_mask", "completion_ids", "completion_mask"], mask)
     inputs |= {"advantages": advantages, "importance_sampling_ratio": correction}
     inputs |= {"old_per_token_logps": o, "old_logps": o.sum(1)}
+    inputs |= {"ref_per_token_logps": start, "num_items_in_batch": mask.sum()}
     return (RLOOTrainer if name == "rloo" else GRPOTrainer)._compute_loss(trainer, None, inputs)
 
 
@@ -137,6 +143,50 @@ def test_loss_and_gradients_are_those_of_trl(name, model, one_worker):
     largest = max(float(weight.grad.abs().max()) for weight in model.parameters())
     for name, weight in model.named_parameters():
         assert (weight.grad - gradients[name]).abs().max() < 1e-4 * largest, name
+
+
+SEQUENCE = {"loss_type": "grpo", "importance_sampling_level": "sequence"}
+
+
+@pytest.mark.parametrize("beta", [0.0, 0.3])
+@pytest.mark.parametrize(
+    "name, given, config",
+    [
+        ("dapo", {}, {"epsilon_high": 0.28}),
+        ("cispo", {}, {"epsilon_high": 5.0}),
+        ("cispo", {"epsilon_high": 1.5}, {}),
+        ("gspo", {}, SEQUENCE | {"epsilon_low": 3e-4, "epsilon_high": 4e-4}),
+        ("grpo", {"epsilon_low": 0.1, "epsilon_high": 1.5}, {}),
+    ],
+)
+def test_recipes_equal_trl_far_from_the_old_policy(name, given, config, beta, model, one_worker):
+    samples, cpu, clipped = Samples(), torch.device("cpu"), torch.zeros(())
+    now = alone(model, samples, TEMPERATURE)
+    shifts = (-0.9, -0.9, 0.9, 0.9)  # each sign of the advantage gets a high ratio and a low one
+    old = [p.detach() + torch.randn(len(p)) + shift for p, shift in zip(now, shifts, strict=True)]
+    start, engines = ([o + 0.3 * torch.randn(len(o)) for o in old] for _ in range(2))
+    samples.engines = [each.numpy() for each in engines]
+    objective = OBJECTIVES[name](TEMPERATURE, MAX_TOKENS)
+    objective.set_clipping(given.get("epsilon_low"), given.get("epsilon_high"))
+    reference = Reference(samples, [(range(4), torch.cat(old))], cpu, older=True)
+    kl = KlPenalty(beta, samples, [(range(4), torch.cat(start))], cpu) if beta else None
+    tokens = int(samples.num_trained.sum())
+    ours = sum(
+        objective_sum(model, samples, part, objective, reference, tokens / 4, clipped, kl=kl)
+        for part in (SEQUENCES[:1], SEQUENCES[1:])
+    )
+    pad = torch.nn.utils.rnn.pad_sequence
+    p, o, q, start = (pad(rows, batch_first=True) for rows in (now, old, engines, start))
+    mask = torch.arange(p.shape[1]) < torch.tensor(samples.num_trained)[:, None]
+    weights = torch.tensor(samples.weight), (o - q).exp().clamp(max=2)
+    theirs = by_trl(name, p, o, mask, *weights, start, beta=beta, **given, **config)
+    assert 0 < clipped < tokens
+    assert ours.item() / tokens == pytest.approx(theirs.item(), abs=1e-4)
+    found, expected = (
+        torch.cat([each.flatten() for each in torch.autograd.grad(loss, model.parameters())])
+        for loss in (ours / tokens, theirs)
+    )
+    assert (found - expected).abs().max() < 1e-4 * expected.abs().max()
 
 
 def test_engines_that_nearly_agree_spare_the_trainer_s_own_pass(model, one_worker):
@@ -300,15 +350,12 @@ def test_raft_compares_what_its_samples_tell(model, one_worker, tiny_model):
         drawn = token_logprobs(model, untold, [[0]], TEMPERATURE)[:-1]
     told, _ = encode_rows([{**row, "logprobs": drawn.tolist()}], tiny_model, 100)
     assert told.digest == untold.digest, "it learns the same"
-    worker = _Worker.__new__(_Worker)
-    objective = SimpleNamespace(sampled_at=TEMPERATURE)
-    worker.__dict__ |= {"_job": SimpleNamespace(objective=objective), "_settings": TrainSettings()}
-    resident = SimpleNamespace(engine=model, packs=True, shares=False)
-    worker.__dict__ |= {"_resident": resident, "_rank": 0, "_num_workers": 1}
+    resident = SimpleNamespace(engine=model, batching=Batching(model.config))
     close = {"mean": pytest.approx(1, abs=1e-4), "std": pytest.approx(0, abs=1e-3)}
     for examples, ratio in ((told, close), (untold, None)):
-        worker._examples = examples
-        assert worker._compare_some(TEMPERATURE) == ratio
+        assert (
+            RowReader(resident, examples, TrainSettings(), 0, 1).engine_ratio(TEMPERATURE) == ratio
+        )
 
 
 OWN = """

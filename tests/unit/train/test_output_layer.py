@@ -67,6 +67,8 @@ def test_each_family_gives_the_scores_of_its_own_logits(name, monkeypatch):
 @pytest.mark.parametrize("name", OBJECTIVES)
 def test_each_objective_has_the_same_loss_in_chunks(name, layout, tiny_model, monkeypatch):
     model, objective = model_of("soft cap"), OBJECTIVES[name](0.7, 8)
+    if name == "gspo":  # its own bounds would clip all four rows
+        objective.set_clipping(1, 9)
     teacher = model_of("granite") if objective.has_teacher else None
     records = [
         Record(

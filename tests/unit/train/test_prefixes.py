@@ -5,38 +5,19 @@ from itertools import chain, pairwise, product
 import numpy as np
 import pytest
 import torch
-from transformers import AutoConfig, AutoModelForCausalLM
+from transformers import AutoModelForCausalLM
 
 from haloforge.model.bases import BUNDLED, resolve_base
 from haloforge.train.examples import encode_rows
-from haloforge.train.loss import token_logprobs, trees_are_exact
+from haloforge.train.loss import trees_are_exact
 from haloforge.train.plan import StepPlan
 from haloforge.train.prefixes import Forest, Tree, _spans, as_trees
 from haloforge.train.probe import probe_tokens
 from haloforge.train.record import Record
 from haloforge.train.settings import TrainSettings
+from tests.support.builders.rows import groups, learned, model_of
 
-SIZES = {"vocab_size": 64, "hidden_size": 32, "intermediate_size": 48, "num_hidden_layers": 2}
-SIZES |= {"num_attention_heads": 4, "num_key_value_heads": 2, "head_dim": 8, "pad_token_id": 0}
 SETTINGS = TrainSettings(micro_batch_tokens=128, max_length=256)
-
-
-def model_of(kind, **given):
-    torch.manual_seed(0)
-    config = AutoConfig.for_model(kind, **SIZES | {"initializer_range": 0.2} | given)
-    return AutoModelForCausalLM.from_config(config)
-
-
-def groups(random, problems=3, samples=6, prompt=30, completion=12):
-    """Few distinct tokens, so that completions share beginnings, repeat, or end inside others."""
-    records, system = [], random.integers(1, 64, 5).tolist()
-    for _ in range(problems):
-        asked = system + random.integers(1, 64, random.integers(prompt // 2, prompt)).tolist()
-        for _ in range(samples):
-            answer = random.integers(1, 3, random.integers(1, completion)).tolist()
-            mask = [False] * len(asked) + [True, *(random.random(len(answer) - 1) < 0.8).tolist()]
-            records.append(Record(asked + answer, mask, weight=random.normal()))
-    return [records[index] for index in random.permutation(len(records))]
 
 
 def laid_out(examples, config, workers=1, settings=SETTINGS):
@@ -46,20 +27,6 @@ def laid_out(examples, config, workers=1, settings=SETTINGS):
 
 def tokens_of(examples, batch):
     return Forest.of([[examples.row(row) for row in tree] for tree in batch]).tokens.size
-
-
-def learned(model, examples, batches):
-    """Each row's log-probabilities, and the gradient of their weighted sum."""
-    model.zero_grad()
-    found = {}
-    for batch in filter(None, batches):
-        rows = [*chain(*batch)]
-        logprobs = token_logprobs(model, examples, batch, 0.7)
-        own = dict(zip(rows, logprobs.split(examples.num_trained[rows].tolist()), strict=True))
-        sum(float(examples.weight[row]) * each.sum() for row, each in own.items()).backward()
-        found |= own
-    gradient = [each.grad.flatten() for each in model.parameters() if each.grad is not None]
-    return torch.cat([found[row] for row in range(len(examples))]).detach(), torch.cat(gradient)
 
 
 @pytest.mark.parametrize(
@@ -124,12 +91,14 @@ def test_rows_stay_separate_if_they_share_little_or_exceed_the_window(tiny_model
 def test_the_probe_refuses_models_that_a_mask_does_not_control(kind, given):
     model = model_of(kind, **given)
     assert not trees_are_exact(model) and model.training
+    assert not trees_are_exact(model, in_blocks=True)
 
 
 def test_the_probe_accepts_a_trained_model_in_bf16():
     base = resolve_base(BUNDLED)
     model = AutoModelForCausalLM.from_pretrained(base.path, dtype=torch.bfloat16)
     assert trees_are_exact(model, probe_tokens(base.tokenizer()))
+    assert trees_are_exact(model, probe_tokens(base.tokenizer()), in_blocks=True)
 
 
 @pytest.mark.parametrize("seed", range(20))

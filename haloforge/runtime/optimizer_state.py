@@ -1,0 +1,45 @@
+"""Stores the optimizer's state of a short cycle while the engines sample the next one.
+
+A mark beside the state's folder says that it is still due. If a kill leaves the mark, the cycle's
+steps are computed again from its stored samples, only for the state. Its adapter and the samples
+of that adapter stay.
+"""
+
+import shutil
+from pathlib import Path
+
+from haloforge.store.layout import OPTIMIZER
+from haloforge.store.remote import removed
+from haloforge.store.run import delete_folder, move_durably, write_atomic
+from haloforge.train.pool import TrainerPool
+
+
+def is_due(state: Path) -> bool:
+    """Whether the state was deferred and is not stored yet. One that a user deleted is not due."""
+    return _mark(state).is_file()
+
+
+def store_state(trained: Path, state: Path) -> None:
+    """Moves the state from among the `trained` files to the folder `state`."""
+    delete_folder(state)
+    move_durably(trained / OPTIMIZER, state)
+    if is_due(state):
+        _mark(state).unlink()
+        removed(_mark(state))
+    shutil.rmtree(_arriving(state), ignore_errors=True)
+
+
+def store_state_later(pool: TrainerPool, steps: int, state: Path) -> None:
+    """Marks the state as due, and lets the workers of `pool` send it in the background."""
+    write_atomic(_mark(state), "")
+    shutil.rmtree(_arriving(state), ignore_errors=True)
+    _arriving(state).mkdir()
+    pool.save_moments_later(steps, _arriving(state), lambda: store_state(_arriving(state), state))
+
+
+def _mark(state: Path) -> Path:
+    return state.with_name(f"{state.name}.due")
+
+
+def _arriving(state: Path) -> Path:
+    return state.with_name(f".{state.name}.tmp")

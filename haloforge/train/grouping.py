@@ -1,0 +1,79 @@
+"""Shuffles rows in small groups that share a prefix, so that a step computes the prefix once."""
+
+from collections.abc import Callable, Iterable, Sequence
+from itertools import pairwise
+from zlib import crc32
+
+import numpy as np
+import numpy.typing as npt
+
+Keys = npt.NDArray[np.uint16]
+"""The `prefix_key` of each row, [rows, lengths]."""
+
+_LENGTHS = [round(128 * 1.6**power) for power in range(16)]  # in bytes, up to about 37,000 tokens
+_SUGGESTED_SIZE, _SAMPLED_STEPS = 8, 20
+
+
+def prefix_key(row: bytes) -> bytes:
+    """Checksums of ever longer prefixes of a row's text or token ids. They let rows be grouped
+    without being held in memory."""
+    checksums, checksum = [], 0
+    for start, end in pairwise([0, *_LENGTHS]):
+        checksum = crc32(row[start:end], checksum)
+        checksums.append(checksum & 0xFFFF)
+    return np.array(checksums, np.uint16).tobytes()
+
+
+def stacked(keys: Iterable[bytes]) -> Keys:
+    """The keys of all rows as one array."""
+    return np.frombuffer(b"".join(keys), np.uint16).reshape(-1, len(_LENGTHS))
+
+
+def grouped_order(
+    keys: Keys, bounds: Sequence[int], group_size: int, seed: Sequence[int]
+) -> npt.NDArray[np.int64]:
+    """A permutation of the rows, for steps that begin and end at `bounds`. Each step consists of
+    whole groups, which have at most `group_size` rows and differ from seed to seed."""
+    random = np.random.default_rng(seed)
+    # A walk through the tree of prefixes that takes the branches in random order.
+    labels = random.permutation(2**16).astype(np.uint16)[keys]
+    walk = np.lexsort((random.random(len(keys)), *labels.T[::-1]))
+    groups = [
+        group
+        for start, end in pairwise([*bounds, len(keys)])
+        if start < end
+        for group in np.array_split(np.arange(start, end), -(-(end - start) // group_size))
+    ]
+    order = np.empty(len(keys), np.int64)
+    order[np.concatenate([groups[each] for each in random.permutation(len(groups))])] = walk
+    return order
+
+
+def grouping_advice(
+    setting: str, keys: Keys, row: Callable[[int], bytes], batch_size: int, unshared: float = 0
+) -> str | None:
+    """A line that suggests `setting`, if groups would save at least half of a step's tokens.
+    `unshared` is the number of bytes that follow each `row` and are not known yet."""
+    size = min(_SUGGESTED_SIZE, batch_size)
+    bounds = range(0, min(len(keys), _SAMPLED_STEPS * batch_size) + 1, batch_size)
+
+    def computed(order: npt.NDArray[np.int64]) -> float:
+        total = 0.0
+        for start, end in pairwise(bounds):
+            for pair in pairwise([b"", *sorted(map(row, order[start:end].tolist()))]):
+                total += len(pair[1]) - _common_bytes(*pair) + unshared
+        return total
+
+    shuffled = computed(np.random.default_rng(0).permutation(len(keys)))
+    saved = 1 - computed(grouped_order(keys, bounds, size, [0])) / shuffled if shuffled else 0
+    if saved < 0.5:
+        return None
+    return (
+        f"many prompts share a long prefix, so a new run with {setting}={size} would compute about "
+        f"{saved:.0%} fewer tokens in training"
+    )
+
+
+def _common_bytes(one: bytes, other: bytes) -> int:
+    a, b = (np.frombuffer(each[: min(len(one), len(other))], np.uint8) for each in (one, other))
+    return int(np.append(a != b, True).argmax())

@@ -1,0 +1,73 @@
+"""The KL penalty towards the starting policy, which shares the base with the trained one."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import torch
+from peft import load_peft_weights, set_peft_model_state_dict
+from torch import Tensor
+
+from haloforge.train.examples import Examples
+
+
+class KlPenalty:
+    """Schulman's k3 estimate of the divergence, times the probability ratio as in TRL.
+
+    All workers create it together, each with the starting policy's `logprobs` for its share of the
+    rows.
+    """
+
+    def __init__(
+        self,
+        coefficient: float,
+        examples: Examples,
+        logprobs: Iterable[tuple[Sequence[int], Tensor]],
+        device: torch.device,
+    ) -> None:
+        self._coefficient = coefficient
+        self._starts = np.concatenate([[0], np.cumsum(examples.num_trained, dtype=np.int64)])
+        self._logprobs = torch.zeros(int(self._starts[-1]), device=device)
+        for rows, values in logprobs:
+            if rows:
+                self._logprobs[self._tokens_of(rows)] = values
+        torch.distributed.all_reduce(self._logprobs)
+        self._total = torch.zeros((), dtype=torch.float64, device=device)
+
+    def loss(self, rows: Sequence[int], logprobs: Tensor, ratio: Tensor) -> Tensor:
+        """The penalty for each trained token of `rows`, whose current `logprobs` are given."""
+        difference = self._logprobs[self._tokens_of(rows)] - logprobs
+        estimate = (difference.expm1() - difference) * ratio
+        self._total += estimate.detach().sum()
+        return self._coefficient * estimate
+
+    def take_total(self) -> float:
+        """The sum of this worker's estimates since the last call, in nats."""
+        total = float(self._total)
+        self._total.zero_()
+        return total
+
+    def _tokens_of(self, rows: Sequence[int]) -> Any:
+        return np.concatenate([np.arange(*self._starts[row : row + 2]) for row in rows])
+
+
+@contextmanager
+def with_adapter(model: Any, adapter: Path | None) -> Iterator[None]:
+    """In this context a PEFT model computes with the weights of `adapter`, or as its base. The
+    optimizer is left alone. Every rank must enter it."""
+    if adapter is None:
+        with model.disable_adapter():
+            yield
+        return
+    from haloforge.train.quick_deepspeed import deepspeed
+
+    trained = [weight for weight in model.parameters() if weight.requires_grad]
+    with torch.no_grad(), deepspeed.zero.GatheredParameters(trained, modifier_rank=0):
+        current = [weight.to("cpu", copy=True) for weight in trained]
+        set_peft_model_state_dict(model, load_peft_weights(str(adapter), device="cpu"))
+    yield
+    with torch.no_grad(), deepspeed.zero.GatheredParameters(trained, modifier_rank=0):
+        for weight, values in zip(trained, current, strict=True):
+            weight.copy_(values)
