@@ -87,19 +87,23 @@ def _unreadable(folder: Path | None, reason: str) -> InputError:
 def moment_files(engine: Any, steps: int) -> Iterator[tuple[str, bytes]]:
     """Names and contents of the files that `Moments.read` reads, on rank 0, for an engine that has
     made this many steps in all. Every rank must consume it."""
-    from haloforge.train.state import WEIGHT, read_state
-
-    shards: list[dict[str, Tensor]] = []
-    size = _SHARD_BYTES
-    for key, tensor in read_state(engine).items():
-        if not key.startswith(f"{WEIGHT}/"):
-            if size + tensor.nbytes > _SHARD_BYTES:
-                shards.append({})
-                size = 0
-            shards[-1][key] = tensor.contiguous()
-            size += tensor.nbytes
-    names = [f"{number:05d}.safetensors" for number in range(len(shards))]
-    for name, shard in zip(names, shards, strict=True):
-        yield f"{OPTIMIZER}/{name}", save(shard)
-    if shards:
+    names = []
+    for number, shard in enumerate(_shards(engine)):
+        names.append(f"{number:05d}.safetensors")
+        yield f"{OPTIMIZER}/{names[-1]}", save(shard)
+    if names:
         yield f"{OPTIMIZER}/{_INDEX}", json.dumps({"steps": steps, "shards": names}).encode()
+
+
+def _shards(engine: Any) -> Iterator[dict[str, Tensor]]:
+    from haloforge.train.state import read_moments
+
+    shard, size = dict[str, Tensor](), 0
+    for key, tensor in read_moments(engine):
+        if shard and size + tensor.nbytes > _SHARD_BYTES:
+            yield shard
+            shard, size = {}, 0
+        shard[key] = tensor.clone()  # safetensors refuses views of one buffer
+        size += tensor.nbytes
+    if shard:
+        yield shard

@@ -94,11 +94,12 @@ class TrainerPool:
 
         def save() -> None:
             self._may_save.wait()
-            # The caller then computes the state again, which raises an error that lasts.
+            (files, *others), self._holds = self._holds, None
+            # After a failure the caller computes the state again, which reports a lasting error.
             with suppress(HaloforgeError, OSError, RayError):
                 run.train(MomentsJob(steps), folder, _while_growing(folder / OPTIMIZER))
                 if is_whole(folder / OPTIMIZER):
-                    self._holds[0].extend(_files(folder / OPTIMIZER))
+                    self._holds = files + _files(folder / OPTIMIZER), *others
                     keep()
 
         self._may_save.clear()

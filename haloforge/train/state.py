@@ -29,6 +29,14 @@ def read_state(engine: Any) -> dict[str, Tensor]:
     return state
 
 
+def read_moments(engine: Any) -> Iterator[tuple[str, Tensor]]:
+    """The moments of `read_state`, one at a time. They are valid until the next step."""
+    for name, weight in _trained(engine):
+        whole = _read(engine, weight)
+        if engine.global_rank == 0:
+            yield from ((f"{kind}/{name}", whole[kind].cpu().contiguous()) for kind in MOMENTS)
+
+
 def write_state(engine: Any, state: Mapping[str, Tensor], step: int) -> None:
     """Restore, to the bit, what `read_state` returned after `step` steps; only rank 0 needs
     `state`, but every rank must call it."""

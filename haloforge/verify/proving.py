@@ -1,7 +1,11 @@
 """Runs a toolchain's example in the sandbox, so that no completion is blamed for its faults."""
 
 import re
+import subprocess
+from contextlib import suppress
 from dataclasses import replace
+from pathlib import Path
+from tempfile import TemporaryDirectory
 
 from haloforge.errors import ResourceError
 from haloforge.languages import LANGUAGES
@@ -72,4 +76,19 @@ def _fault(row: Toolchain, code: str, output: str, sandbox: Sandbox, given: Veri
         printed = (ran.stderr + ran.stdout).decode(errors="replace")
         ending = f"did not print {output}" if ran.clean else last_words(replace(ran, stderr=b""))
         fault = f"its example {ending}: {printed}"
-    return fault if code or _CANNOT_START.search(fault) else ""
+    if "fork" in fault and row.from_file and not row.processes:
+        fault = f"{fault.strip():.400}; set 'processes' in its language file"
+    return fault if code or _CANNOT_START.search(fault) or _runs_outside(row, sandbox) else ""
+
+
+def _runs_outside(row: Toolchain, sandbox: Sandbox) -> bool:
+    """Whether an interpreter accepts an empty program without the sandbox. Some need a `main`."""
+    if row.compile:
+        return False
+    environment = {"PATH": sandbox.places.path(row.tools)}
+    with TemporaryDirectory() as folder, suppress(OSError, subprocess.TimeoutExpired):
+        Path(folder, row.program).touch()
+        return not subprocess.run(
+            row.run, cwd=folder, env=environment, input=b"", capture_output=True, timeout=60
+        ).returncode
+    return False

@@ -73,6 +73,7 @@ SYSTEM_FILES = (
     "/etc/alternatives",
     "/etc/ld.so.cache",
     "/etc/mono",
+    *("/etc/R/Renviron", "/etc/R/ldpaths"),  # not the site's files, which may hold passwords
     *map(str, Path("/etc").glob("java-*-openjdk")),
 )
 TEST_FILES = ("/etc/mime.types", "/etc/protocols", "/etc/services")

@@ -116,7 +116,8 @@ def run_command(toolchain: Toolchain, limits: BoxLimits) -> tuple[list[str], Box
         command = [*PRELOADING, *command]
     if toolchain.processes:
         processes = min(limits.processes, toolchain.processes)
-        limits = replace(limits, single_process=False, processes=processes)
+        # R refuses to start with the usual limit on open files.
+        limits = replace(limits, single_process=False, processes=processes, open_files=256)
     return command, replace(limits, memory_mb=limits.memory_mb + toolchain.reserve_mb)
 
 

@@ -142,6 +142,7 @@ def test_with_only_mono_the_model_and_the_user_are_told(tmp_path, monkeypatch):
         ({"example": "use Missing; print 42;"}, "Can't locate Missing"),
         ({"example": "print 41;"}, "did not print 42"),
         ({"run": ["sh", "-c", "perl main.pl | cat"]}, "Cannot fork"),
+        ({"compile": None, "run": ["ls", "/var/lib"]}, "No such file"),
         ({"after_tests": "# TOKEN"}, "set 'after_tests'"),
     ],
 )
