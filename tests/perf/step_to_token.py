@@ -21,7 +21,7 @@ def stamping(path):
     def run_worker(config):
         import time
 
-        from haloforge.train import controller, loop
+        from haloforge.train import loop
 
         report = loop._Worker._report
 
@@ -31,7 +31,7 @@ def stamping(path):
             report(worker, metrics)
 
         loop._Worker._report = stamped
-        controller.run_worker(config)
+        loop.train_worker(config)
 
     return run_worker
 
@@ -45,7 +45,8 @@ def run(config, output):
     from haloforge.runtime.session import Session
     from haloforge.train import pool
 
-    pool.run_worker = stamping(stamps := Path(f"{output}.steps"))
+    # The release has the second name.
+    pool.run_worker = pool.train_worker = stamping(stamps := Path(f"{output}.steps"))
     with Session(load_settings(Path(config))) as session:
         raft(session, session.policy(None), Path(output))
         policies = (session.policy(f"{output}/cycle_{n}_final") for n in range(1, CYCLES))

@@ -1,6 +1,7 @@
 """Nothing of a box outlives it, its neighbours do not notice it, and many leave nothing."""
 
 import contextlib
+import gc
 import os
 import signal
 import subprocess
@@ -245,6 +246,7 @@ def test_nothing_is_left_of_many_boxes(tier, own_folder):
     box = Sandbox(tier, bubblewrap())
 
     def held():
+        gc.collect()  # or files that earlier tests dropped may be closed between two counts
         assert box._launcher
         mounts = Path("/proc/self/mountinfo").read_text().count("\n")
         fds = len(list(Path("/proc/self/fd").iterdir()))
