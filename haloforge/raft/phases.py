@@ -169,9 +169,10 @@ class TrainingCycle:
         last = CycleFolder(self.run.output, self.number - 1).last_trained()
         start = CycleFolder(self.run.output, last.number - 1).last_trained()
         if is_due(last.samples / OPTIMIZER) and (start.adapter.is_dir() or not start.number):
+            why = f" ({pool.saving_error})" if pool and pool.saving_error else ""
             self.run.session.report.say(
-                f"raft cycle {last.number}: the optimizer's state was not saved, so it is computed "
-                "again from the cycle's samples"
+                f"raft cycle {last.number}: the optimizer's state was not saved{why}, so it is "
+                "computed again from the cycle's samples"
             )
             replace(self, number=last.number)._update(self.policies.of(start.number), None)
 

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterable, Sequence
 from itertools import pairwise
+from typing import Any
 from zlib import crc32
 
 import numpy as np
@@ -60,8 +61,9 @@ def grouping_advice(
     def computed(order: npt.NDArray[np.int64]) -> float:
         total = 0.0
         for start, end in pairwise(bounds):
-            for pair in pairwise([b"", *sorted(map(row, order[start:end].tolist()))]):
-                total += len(pair[1]) - _common_bytes(*pair) + unshared
+            rows = [b"", *sorted(map(row, order[start:end].tolist()))]
+            for before, each in pairwise(np.frombuffer(text, np.uint8) for text in rows):
+                total += len(each) - common_length(before, each) + unshared
         return total
 
     shuffled = computed(np.random.default_rng(0).permutation(len(keys)))
@@ -74,6 +76,7 @@ def grouping_advice(
     )
 
 
-def _common_bytes(one: bytes, other: bytes) -> int:
-    a, b = (np.frombuffer(each[: min(len(one), len(other))], np.uint8) for each in (one, other))
-    return int(np.append(a != b, True).argmax())
+def common_length(one: npt.NDArray[Any], other: npt.NDArray[Any]) -> int:
+    """The length of the longest common prefix."""
+    both = min(len(one), len(other))
+    return int(np.append(one[:both] != other[:both], True).argmax())

@@ -4,9 +4,8 @@ import os
 import resource
 import time
 from collections.abc import Iterator
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, replace
 from datetime import timedelta
-from io import BytesIO
 from pathlib import Path
 from typing import Any
 
@@ -18,7 +17,6 @@ import torch.distributed
 
 from haloforge.errors import HaloforgeError, InfraError
 from haloforge.model.accelerator import choose_accelerator
-from haloforge.model.places import Places
 from haloforge.model.policy import Policy
 from haloforge.ray_internals import node
 from haloforge.store.layout import PROBE
@@ -26,78 +24,23 @@ from haloforge.train.checkpoint import Checkpoint, Checkpoints, Position
 from haloforge.train.examples import Examples
 from haloforge.train.failures import check_finite
 from haloforge.train.failures import out_of_memory_named as out_of_memory_named
+from haloforge.train.jobs import MomentsJob, TrainJob, send_moments
 from haloforge.train.loss import (
     OnPolicy,
     objective_sum,
 )
 from haloforge.train.metrics import StepMetrics
-from haloforge.train.moments import Moments, moment_files
-from haloforge.train.objectives import Objective
 from haloforge.train.plan import learning_rate, plan_steps
 from haloforge.train.probe import measure_probe, score_probe
-from haloforge.train.progress import send_file, sending_folder
+from haloforge.train.progress import sending_folder
 from haloforge.train.reading import RowReader
 from haloforge.train.resident import Resident
-from haloforge.train.settings import TrainSettings
 
 PATIENCE_S = 4 * 3600
 """How long workers on CPUs wait for each other, since a single step may take hours there."""
 # Steps between two measurements of the probe's rounding errors. They change slowly, and measuring
 # them takes three times as long as the probe itself.
 _ERRORS_EVERY = 10
-
-
-@dataclass(frozen=True)
-class TrainJob:
-    """What a worker needs. `places` maps the driver's paths to those of the worker's node.
-
-    `run` is a digest of all that determines the weights, and names the run's checkpoints in the
-    place `checkpoints`. `examples` and `validation` are object refs to Examples, `deepspeed` is the
-    user's own configuration, `progress` a handle to `Progress`. `sampler` has the base and the
-    adapter that drew the examples, where those are others. `probe` has the tokens of the probe.
-    With `moments` the optimizer continues from that state, and its last state is sent too. If it
-    `rests`, the worker then leaves its GPU to an engine until the next job. If it
-    `defers_moments`, workers that have not been restarted send the state only in a `MomentsJob`.
-    """
-
-    run: str
-    examples: Any
-    validation: Any
-    base_path: Path
-    adapter_path: Path | None
-    places: Places
-    settings: TrainSettings
-    objective: Objective
-    deepspeed: dict[str, Any]
-    threads: int
-    progress: Any
-    checkpoints: str
-    sampler: tuple[Path, Path | None] | None = None
-    probe: tuple[int, ...] = ()
-    moments: Moments | None = None
-    rests: bool = False
-    defers_moments: bool = False
-
-
-@dataclass(frozen=True)
-class MomentsJob:
-    """Asks the workers for the optimizer's state, which has made this many `steps`."""
-
-    steps: int
-    progress: Any = None
-
-    def run(self, resident: Resident | None, rank: int) -> None:
-        """Workers that were restarted have lost the state, and send nothing."""
-        if resident is not None:
-            _send_moments(self.progress, resident.engine, self.steps)
-        torch.distributed.barrier()  # every rank must have taken the job before it is closed
-        if rank == 0:
-            ray.get(self.progress.finish.remote())
-
-
-def _send_moments(progress: Any, engine: Any, steps: int) -> None:
-    for name, content in moment_files(engine, steps):
-        send_file(progress, name, BytesIO(content))
 
 
 def train_worker(config: dict[str, Any]) -> None:
@@ -243,7 +186,7 @@ class _Worker:
         job = self._job
         is_deferred = job.defers_moments and not ray.get(job.progress.restarts.remote())
         if job.moments is not None and not is_deferred:
-            _send_moments(job.progress, self._engine, self._steps_before + steps)
+            send_moments(job.progress, self._engine, self._steps_before + steps)
         with sending_folder(job.progress) as folder:
             save_trained(self._engine, folder)
             if tokens := self._job.probe:

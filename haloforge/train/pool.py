@@ -21,7 +21,8 @@ from haloforge.model.architecture import causal_config, config_in
 from haloforge.ray_internals import PlacementGroupCleanerCallback
 from haloforge.store.layout import OPTIMIZER
 from haloforge.train.controller import NoRestartAfterEnd, run_worker
-from haloforge.train.loop import PATIENCE_S, MomentsJob, TrainJob
+from haloforge.train.jobs import MomentsJob, TrainJob
+from haloforge.train.loop import PATIENCE_S
 from haloforge.train.model import ModelSize, model_size
 from haloforge.train.moments import is_whole
 from haloforge.train.progress import Event, start_progress
@@ -32,6 +33,8 @@ from haloforge.train.stalls import collective_timeout_s
 POLL_S = 0.25
 START_ATTEMPTS = 10  # of one minute each, Ray Train's time-out for the placement of workers
 _STOP_S, _SILENT_S = 30.0, 60.0
+# With small pages, a step on a CPU spends a tenth of its time on page faults for its activations.
+_HUGE_PAGES = {"THP_MEM_ALLOC_ENABLE": os.environ.get("THP_MEM_ALLOC_ENABLE", "1")}
 _READ_AT_EACH_STEP = {"learning_rate", "batch_size", "micro_batch_tokens", "epochs"}
 
 Watcher = Callable[[Sequence[Event], int], None]
@@ -53,6 +56,8 @@ class TrainerPool:
         self._holds: Any = None
         self._saver: threading.Thread | None = None
         self._may_save = threading.Event()
+        self.saving_error = ""
+        """Why the last deferred state was not saved, if that is known."""
         self.tuned: dict[str, TrainSettings] = {}
         """Settings that were chosen for its GPUs, by a digest of those that were asked for."""
 
@@ -96,12 +101,15 @@ class TrainerPool:
             self._may_save.wait()
             (files, *others), self._holds = self._holds, None
             # After a failure the caller computes the state again, which reports a lasting error.
-            with suppress(HaloforgeError, OSError, RayError):
+            try:
                 run.train(MomentsJob(steps), folder, _while_growing(folder / OPTIMIZER))
                 if is_whole(folder / OPTIMIZER):
                     self._holds = files + _files(folder / OPTIMIZER), *others
                     keep()
+            except (HaloforgeError, OSError, RayError) as error:
+                self.saving_error = str(error).strip().partition("\n")[0]
 
+        self.saving_error = ""
         self._may_save.clear()
         self._saver = threading.Thread(target=save, name="moments", daemon=True)
         self._saver.start()
@@ -196,6 +204,7 @@ class _Run:
                     max_preemption_failures=max_restarts,
                 ),
                 logging_config=LoggingConfig(log_level="CRITICAL"),
+                worker_runtime_env={"env_vars": {} if scaling.use_gpu else _HUGE_PAGES},
             ),
         )
 

@@ -14,6 +14,7 @@ import torch
 
 from haloforge.model.architecture import layer_configs
 from haloforge.train.examples import Examples
+from haloforge.train.grouping import common_length
 from haloforge.train.plan import StepPlan, pairs_per_token
 from haloforge.train.settings import MICRO_BATCH_TOKENS, TrainSettings
 
@@ -146,9 +147,7 @@ def _shared_lengths(rows: Sequence[npt.NDArray[np.int32]]) -> Indices:
     """How many first tokens each row has in common with the one before it."""
     shared = np.zeros(len(rows), np.int64)
     for number in range(1, len(rows)):
-        before, row = rows[number - 1], rows[number]
-        both = min(len(before), len(row))
-        shared[number] = np.append(before[:both] != row[:both], True).argmax()
+        shared[number] = common_length(rows[number - 1], rows[number])
     return shared
 
 

@@ -26,7 +26,7 @@ from haloforge.train.attempts import Attempts
 from haloforge.train.checkpoint import Checkpoints
 from haloforge.train.deepspeed_json import adamw_options, read_deepspeed
 from haloforge.train.examples import encode_rows
-from haloforge.train.loop import TrainJob
+from haloforge.train.jobs import TrainJob
 from haloforge.train.metrics import MetricsLog, StepMetrics
 from haloforge.train.moments import Moments
 from haloforge.train.objectives import RAFT, Objective

@@ -1,9 +1,11 @@
 """What several files of unit tests share."""
 
 import dataclasses
+import sys
 
 import pytest
 
+from haloforge.files.streams import has_ray
 from haloforge.tasks.suites import SUITES
 
 
@@ -56,3 +58,12 @@ def any_version(monkeypatch):
     """Rows of our own are no published version: none is asked for."""
     for name in ("humaneval-plus", "mbpp-plus"):
         monkeypatch.setitem(SUITES, name, dataclasses.replace(SUITES[name], sha256=None))
+
+
+@pytest.fixture(autouse=True)
+def leaves_no_ray():
+    """Later tests would read their files through a Ray that is still running."""
+    yield
+    if has_ray():
+        sys.modules["ray"].shutdown()
+        pytest.fail("the test left Ray running")

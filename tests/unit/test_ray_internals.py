@@ -27,6 +27,7 @@ CALLED = {
     "_TorchBackend.on_start": "worker_group backend_config",
     "_get_global_client": "",
     "get_default_system_temp_dir": "",
+    "get_system_memory": "",
     "ingress.init": "",
     "is_localhost": "host",
     "openai_api_models.ErrorInfo": "message type code param",

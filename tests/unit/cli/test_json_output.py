@@ -247,6 +247,7 @@ class TwoRows:
     """Examples with three and two tokens, of which the last two and the last are trained on."""
 
     length = np.array([3, 2])
+    batch = prefixes = None
 
     def lengths(self):
         return [3, 2]
