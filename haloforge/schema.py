@@ -339,7 +339,7 @@ class Verdict(Row):
     `program_hash` is the same for programs that answer one problem and differ only in comments and
     white space. A `trivial` program can solve nothing (`verify/trivial.py`). Both are None in the
     verdicts that the two releases stored, and so is `custom_reward`, which says that a custom
-    verifier gave the reward.
+    verifier gave the reward. `result_hash` is the same for queries that return the same rows.
     """
 
     sample_id: str
@@ -360,6 +360,7 @@ class Verdict(Row):
     program_hash: str | None = None
     trivial: bool | None = None
     custom_reward: bool | None = None
+    result_hash: str | None = None
 
 
 _ARROW: dict[Any, pa.DataType] = {

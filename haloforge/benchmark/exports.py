@@ -5,8 +5,10 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any
 
+from haloforge.benchmark.voting import winners
 from haloforge.config import Settings
 from haloforge.languages import LANGUAGES
+from haloforge.languages.sql_clauses import one_line
 from haloforge.schema import Problem
 from haloforge.store.run import write_atomic
 from haloforge.store.shards import Judged
@@ -20,6 +22,7 @@ MULTIPL_E = "multipl-e"
 """A folder with a file for each problem."""
 SANITISED = "samples.jsonl"
 RAW = "samples-raw.jsonl"
+PREDICTIONS, GOLD = "predictions.sql", "gold.sql"
 
 
 def export_samples(
@@ -75,6 +78,21 @@ def export_for_harness(
                 "completions": [sample["completion"].removeprefix(prompt) for sample in samples],
             }
             _write_lines(folder / MULTIPL_E / f"{name}.json", [row])
+
+
+def export_queries(
+    folder: Path, problems: Sequence[Problem], judged: Iterable[Judged], settings: VerifySettings
+) -> None:
+    """Writes the two files that Spider's evaluator reads, with the query that won each vote."""
+    chosen = winners((each for each in problems if each.sql_benchmark), judged)
+    if not chosen:
+        return
+    problems = [each for each in problems if each.problem_id in chosen]
+    queries = (code for [(_, code)] in _answers(problems, chosen.values(), settings).values())
+    # The evaluator would read an empty line as the end of a dialogue.
+    write_atomic(folder / PREDICTIONS, "".join(f"{one_line(q) or 'SELECT'}\n" for q in queries))
+    gold = (f"{one_line(each.test_code or '')}\t{each.group}\n" for each in problems)
+    write_atomic(folder / GOLD, "".join(gold))
 
 
 def _answers(

@@ -8,7 +8,7 @@ from pathlib import Path
 import numpy as np
 
 from haloforge.benchmark.compare import distinct_names, protocol_of
-from haloforge.benchmark.exports import export_for_harness, export_samples
+from haloforge.benchmark.exports import export_for_harness, export_queries, export_samples
 from haloforge.benchmark.results import RESULTS, Result, Throughput, alike, read_result
 from haloforge.benchmark.scoring import benchmark_sampling, score
 from haloforge.benchmark.served import ServedPolicy, as_requested, ask_and_judge
@@ -22,7 +22,7 @@ from haloforge.model.probe import stored_check
 from haloforge.model.trained_on import trained_on
 from haloforge.observe.environment import environment
 from haloforge.runtime.default_model import FORMER_GPU_DEFAULT
-from haloforge.runtime.prompts import prompt_lengths, require_context
+from haloforge.runtime.prompts import other_sql_prompts, prompt_lengths, require_context
 from haloforge.runtime.readiness import check_judges
 from haloforge.runtime.repairing import repair_and_judge
 from haloforge.runtime.sampling import Draw, draw_and_judge
@@ -105,6 +105,8 @@ def benchmark(
             f"{settings.benchmark.protocol}"
         )
     _warn_of_training(session, policy, problems, title)
+    if warning := other_sql_prompts(policy, problems, settings.sql):
+        session.report.warn(f"{title}: warning: {warning}")
     if not server and (fresh or not stored_identity(output)):
         lengths = prompt_lengths(session, policy, problems)
         require_context(session, policy, lengths, sampling, has_begun=False)
@@ -136,6 +138,7 @@ def benchmark(
             later = [row for folder in folders for row in read_judged(folder)]
         export_samples(output, problems, judged, settings.verify)
         export_for_harness(output, problems, judged, settings)
+        export_queries(output, problems, judged, settings.verify)
         asked = settings.model_copy(update={"system": identity["system"]})
         result = score(policy, problems, judged, asked, excluded, suite, later)
         if server:

@@ -32,7 +32,8 @@ class ProblemCounts(Row):
     of the set that this one extends. `month` is that of publication. With later attempts `repaired`
     counts the samples that were right in any, `tokens` those generated for the samples, and
     `repair_tokens` those for the attempts after them. `nontrivial` counts the samples that compile
-    and are not trivial. It is None, like `trivial`, in older results.
+    and are not trivial. It is None, like `trivial`, in older results. `vote_passed` says whether
+    the query with the most common result passed.
     """
 
     group: str
@@ -55,6 +56,7 @@ class ProblemCounts(Row):
     repair_tokens: NonNegativeInt = 0
     trivial: NonNegativeInt | None = None
     nontrivial: NonNegativeInt | None = None
+    vote_passed: bool | None = None
 
     @model_validator(mode="after")
     def _within(self) -> "ProblemCounts":
@@ -215,6 +217,12 @@ def problem_values(
         for k, measure in product(ks, measures):
             samples = counts[measure].items()
             values[f"{measure}@{k}"] = {p: pass_at_k(n, c, k) for p, (n, c) in samples if n >= k}
+    if (most := max((c.n for c in problems.values()), default=0)) > 1:
+        values[f"maj@{most}"] = {
+            name: float(c.vote_passed)
+            for name, c in problems.items()
+            if c.n == most and c.vote_passed is not None
+        }
     return {measure: by_problem for measure, by_problem in values.items() if by_problem}
 
 

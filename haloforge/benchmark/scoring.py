@@ -14,6 +14,7 @@ from haloforge.benchmark.results import (
     estimates,
     repaired,
 )
+from haloforge.benchmark.voting import winners
 from haloforge.config import Settings
 from haloforge.console.names import at_fault
 from haloforge.errors import InfraError, InputError
@@ -175,6 +176,10 @@ def count_samples(
         for count in counts.values():
             count["repaired"] += count["passed"]
         numbers.append("repaired")
+    votes = {
+        name: row.verdict["outcome"] == Outcome.PASSED
+        for name, row in winners(problems, judged).items()
+    }
     return {
         problem.problem_id: ProblemCounts(
             group=problem.group or problem.problem_id,
@@ -184,6 +189,7 @@ def count_samples(
             tested=settings.verify.tests(problem),
             runs=settings.verify.runs(problem),
             base_passed=counts[problem.problem_id]["base_passed"] if extends else None,
+            vote_passed=votes.get(problem.problem_id),
             month=problem.date[:7] if problem.date else None,
             **{name: counts[problem.problem_id][name] for name in numbers},
         )

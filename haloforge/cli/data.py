@@ -10,7 +10,12 @@ import click
 
 from haloforge.cli.data_generate import generate_command
 from haloforge.cli.data_mine import mine_command
-from haloforge.cli.data_tools import prompts_command, show_command, split_command
+from haloforge.cli.data_tools import (
+    prompts_command,
+    show_command,
+    split_command,
+    sql_prompt_command,
+)
 from haloforge.cli.options import FILE, FORMATS, PLACE, purpose_option, settings_of, shared_options
 from haloforge.cli.starting import needs_ray, processing, say_starting
 from haloforge.console.names import plural
@@ -28,7 +33,14 @@ def data_group() -> None:
     """Prepares and checks datasets: conversations for SFT, problems for RAFT and benchmarks."""
 
 
-for tool in (generate_command, mine_command, split_command, show_command, prompts_command):
+for tool in (
+    generate_command,
+    mine_command,
+    split_command,
+    show_command,
+    prompts_command,
+    sql_prompt_command,
+):
     data_group.add_command(tool)
 
 

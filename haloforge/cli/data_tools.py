@@ -1,11 +1,19 @@
-"""`halo-forge data split`, `data show` and `data prompts`."""
+"""`halo-forge data split`, `data show`, `data prompts` and `data sql-prompt`."""
 
 from pathlib import Path
 from typing import Any
 
 import click
 
-from haloforge.cli.options import FILE, FOLDER, PLACE, settings_of, settings_options, shared_options
+from haloforge.cli.options import (
+    FILE,
+    FOLDER,
+    PLACE,
+    given_options,
+    settings_of,
+    settings_options,
+    shared_options,
+)
 from haloforge.cli.starting import processing
 from haloforge.console.output import json_option, show, standard_output, to_stderr
 
@@ -144,3 +152,22 @@ def prompts_command(
     if untested := untested_warning(done.written - done.tested, done.written):
         text += f"\n{untested}"
     show(as_json, lambda: prompts_tree(output, done), lambda: text)
+
+
+@click.command("sql-prompt")
+@click.argument("database")
+@click.argument("question")
+@given_options
+def sql_prompt_command(database: str, question: str, **options: Any) -> None:
+    """Prints the prompt for a question about a SQLite database.
+
+    Give it the settings of the training, so that the model sees the prompt that it has learned.
+
+    \b
+    Example:
+        halo-forge data sql-prompt shop.sqlite "How many orders are open?" --config run.yaml
+    """
+    settings = settings_of(**options)
+    from haloforge.tasks.sql.formatting import prompt_for
+
+    click.echo(prompt_for(database, question, settings.sql))

@@ -23,6 +23,7 @@ from haloforge.store.layout import CONFIG
 from haloforge.store.outputs import archive
 from haloforge.store.run import write_atomic
 from haloforge.store.storage import check_address
+from haloforge.tasks.sql.settings import SqlSettings
 from haloforge.train.deepspeed_json import settings_from
 from haloforge.train.settings import TrainSettings
 from haloforge.verify.settings import VerifySettings
@@ -125,6 +126,7 @@ class Settings(Section):
     chat_template_kwargs: dict[str, bool | int | float | str] = {}
     """Variables for the model's chat template, such as `enable_thinking: false`. An adapter keeps
     the values that it was trained with."""
+    sql: SqlSettings = SqlSettings()
 
     @model_validator(mode="before")
     @classmethod

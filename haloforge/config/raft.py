@@ -178,6 +178,9 @@ class RaftSettings(Section):
     prefix_group_size: int = Field(1, ge=1)
     """With `problems_per_cycle`, shuffle groups of this many problems whose prompts share a prefix,
     such as a database schema, instead of single problems."""
+    partial_credit: float = Field(0.0, ge=0, le=1)
+    """Fraction of its graded reward that a completion gets if it fails its tests, so that one that
+    runs is preferred to one that does not compile. With 1, the graded reward is used as it is."""
 
     def problems_in_cycle(self, problems: int) -> int:
         """How many of this many problems a cycle takes."""
@@ -245,7 +248,9 @@ class RaftSettings(Section):
         has_groups = not (objective.best_only or objective.has_teacher)
         applies = dict.fromkeys(("epsilon_low", "epsilon_high", "kl_coef"), objective.has_ratio)
         applies |= dict.fromkeys(("train_on_truncated", "max_refills"), has_groups)
-        applies["overlong_buffer"] = has_groups and not objective.pass_fail
+        applies["overlong_buffer"] = applies["partial_credit"] = (
+            has_groups and not objective.pass_fail
+        )
         changed = {name for name in fields if getattr(self, name) != fields[name].default}
         for name in applies:
             if name in changed and not applies[name]:

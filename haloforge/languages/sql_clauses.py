@@ -29,6 +29,12 @@ def first_statement(query: str) -> str:
     return query[: position_of(query, ";")]
 
 
+def one_line(query: str) -> str:
+    """The query without comments, line ends and tabs."""
+    bare = WORDS.sub(lambda word: " " if word[0].startswith(("--", "/*")) else word[0], query)
+    return re.sub(r"[\r\n\t]", " ", bare).strip()
+
+
 def is_ordered(query: str) -> bool:
     """Whether the query orders its result: ORDER BY in a subquery or a window does not."""
     return position_of(query, "order") is not None

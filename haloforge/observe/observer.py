@@ -201,7 +201,7 @@ class Observer:
         self._track(
             "selection",
             {"raft/mean_reward": summary["mean_reward"], "raft/kept": kept}
-            | {"raft/pass_rate": summary.get("pass_rate")}
+            | {f"raft/{name}": summary.get(name) for name in ("pass_rate", "training_reward")}
             | {f"outcomes/{name}": share for name, share in shares.items()}
             | {f"health/{name}": value for name, value in health.items()},
         )

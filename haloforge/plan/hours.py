@@ -168,7 +168,7 @@ def stages_of(
 
 def cycle_samples(settings: Settings) -> int:
     """Samples of a RAFT cycle where every attempt is needed."""
-    problems = choose_problems(settings.raft, settings.language).problems
+    problems = choose_problems(settings.raft, settings.language, sql=settings.sql).problems
     raft = settings.raft
     return raft.max_problems_in_cycle(len(problems)) * raft.samples_per_prompt * raft.attempts
 

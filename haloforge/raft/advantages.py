@@ -11,29 +11,41 @@ def advantages(
     candidates: dict[str, Array], objective: Objective, has_tests: Array, config: RaftSettings
 ) -> Array:
     """The weight of each candidate's loss: 1, or its advantage among those of the same problem and
-    attempt.
-
-    A problem with tests has rewards of 1 and 0: graduated ones would favour the least bad of its
-    wrong answers wherever none is right. A custom verifier's own rewards are used as they are.
-    """
-    problem, attempt = candidates["problem"], candidates["attempt"]
+    attempt."""
     if objective.best_only:
-        return np.ones(len(problem))
-    weights = np.zeros(len(problem))
-    solved = objective.pass_fail | has_tests[problem]
-    rewards = np.where(solved, candidates["solved"], candidates["reward"]).astype(np.float64)
-    # Independent of the order of the shards.
-    order = np.lexsort((candidates["index"], attempt, problem))
-    others = np.diff(problem[order]) | np.diff(attempt[order])
-    for group in np.split(order, np.flatnonzero(others) + 1):
-        if (custom := candidates["custom"][group] == 1).any():
-            rewards[group] = _custom(candidates["reward"][group], custom, objective)
-        rewards[group] -= overlong_penalty(
-            candidates["tokens"][group], objective.max_tokens, config
-        )
+        return np.ones(len(candidates["problem"]))
+    rewards = training_rewards(candidates, objective, has_tests, config)
+    weights = np.zeros(len(rewards))
+    for group in _groups(candidates):
         if len(np.unique(rewards[group])) > 1:
             weights[group] = objective.advantages(rewards[group])
     return weights
+
+
+def training_rewards(
+    candidates: dict[str, Array], objective: Objective, has_tests: Array, config: RaftSettings
+) -> Array:
+    """The reward from which each candidate's advantage is computed.
+
+    By default, a problem with tests has rewards of 1 and 0: graded ones favour the least bad of its
+    wrong answers if none is right. A custom verifier's own rewards are used as they are.
+    """
+    graded = candidates["reward"].astype(np.float64)
+    credit = config.partial_credit * graded * (candidates["trivial"] == 0)
+    is_tested = objective.pass_fail | has_tests[candidates["problem"]]
+    rewards = np.where(is_tested, np.where(candidates["solved"], 1.0, credit), graded)
+    for group in _groups(candidates) if candidates["custom"].any() else ():
+        if (custom := candidates["custom"][group] == 1).any():
+            rewards[group] = _custom(graded[group], custom, objective)
+    return rewards - overlong_penalty(candidates["tokens"], objective.max_tokens, config)
+
+
+def _groups(candidates: dict[str, Array]) -> list[Array]:
+    """The indices of each group, in an order that is independent of that of the shards."""
+    problem, attempt = candidates["problem"], candidates["attempt"]
+    order = np.lexsort((candidates["index"], attempt, problem))
+    others = np.diff(problem[order]) | np.diff(attempt[order])
+    return np.split(order, np.flatnonzero(others) + 1)
 
 
 def overlong_penalty(tokens: Array, max_tokens: int, config: RaftSettings) -> Array | float:

@@ -13,6 +13,7 @@ from haloforge.raft.rollouts import Rollouts
 from haloforge.raft.schedule import CycleSchedule, schedule_of
 from haloforge.raft.teacher import Teacher
 from haloforge.raft.teaching import teacher_of
+from haloforge.runtime.prompts import other_sql_prompts
 from haloforge.runtime.readiness import check_judges
 from haloforge.runtime.session import Session
 from haloforge.runtime.update import check_trainable
@@ -57,7 +58,7 @@ class Opened(Rollouts):
         settings = session.settings if fresh else as_begun(session.settings, output)
         chosen = settings.raft
         problems, excluded = choose_problems(
-            chosen, settings.language, begun=None if fresh else begun_with(output)
+            chosen, settings.language, begun=None if fresh else begun_with(output), sql=settings.sql
         )
         if visible := visible_warning(filter(settings.verify.tests, problems)):
             session.report.say(f"raft: warning: {visible}")
@@ -81,6 +82,8 @@ class Opened(Rollouts):
         )
         session.check_memory(policy, "engines", "trainers")
         check_judges(session, problems)
+        if warning := other_sql_prompts(policy, problems, settings.sql):
+            session.report.warn(f"raft: warning: {warning}")
         system = policy.system_prompt(settings.system)
         # All that determines the samples of every cycle; the number of cycles may grow.
         identity: Identity = {

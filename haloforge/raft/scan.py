@@ -24,11 +24,11 @@ _READ += ["outcome", "reward", "sandbox_tier", "program_hash", "trivial", "custo
 _REWARD_ROUNDING = 1e-6
 _COLUMNS = {"problem": "i", "index": "i", "reward": "f", "outcome": "b"}  # types as in `array`
 _COLUMNS |= {"solved": "b", "draw": "Q", "form": "Q", "shard": "i", "row": "i", "attempt": "b"}
-_COLUMNS |= {"cut_off": "b", "custom": "b", "tokens": "i"}
+_COLUMNS |= {"cut_off": "b", "custom": "b", "tokens": "i", "trivial": "b"}
 
 
 class Candidates:
-    """Columns with an entry for each sample that may be trained on, 44 bytes in all.
+    """Columns with an entry for each sample that may be trained on, 45 bytes in all.
 
     `problem` and `outcome` are indices, the latter into OUTCOMES; `draw` breaks ties, `form` is a
     digest of the answer; `shard` and `row` say where its text is; `attempt` is 1 for a first answer
@@ -93,6 +93,7 @@ class Scan:
         self.above_threshold = self.tokens = 0
         self.dropped, self.outcomes, self.tiers = Counter[str](), Counter[str](), Counter[str]()
         self.at_fault = set[str]()
+        self.has_custom_rewards = False
 
     def add(
         self,
@@ -129,6 +130,7 @@ class Scan:
         self.solved[place] += solved
         good = reward > 0 and reward >= self._thresholds[place] - _REWARD_ROUNDING
         custom = bool(verdict.get("custom_reward"))
+        self.has_custom_rewards |= custom
         if custom and not self._has_threshold:  # its scale is unknown, so it only ranks
             good = True
         good = good and outcome in self._outcomes
@@ -159,6 +161,7 @@ class Scan:
             attempt=self._attempt,
             cut_off=cut_off,
             custom=custom,
+            trivial=answer.trivial,
             tokens=sample["num_tokens"],
         )
 

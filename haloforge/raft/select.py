@@ -1,5 +1,6 @@
 """Selection of the judged samples that the next policy is trained on."""
 
+import math
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass, replace
 from functools import lru_cache
@@ -15,7 +16,7 @@ from haloforge.config.raft import RaftSettings
 from haloforge.console.names import at_fault
 from haloforge.errors import HaloforgeError, InfraError
 from haloforge.raft import training_set
-from haloforge.raft.advantages import advantages
+from haloforge.raft.advantages import advantages, training_rewards
 from haloforge.raft.health import Health
 from haloforge.raft.rounds import first_round
 from haloforge.raft.scan import OUTCOMES, Scan
@@ -66,6 +67,8 @@ class Selection:
     kept_repairs: int = 0
     taught: int = 0
     """The completions of a teacher, and references, that are trained on."""
+    training_reward: float | None = None
+    """The mean of the reward that the objective learns from. `mean_reward` is the graded one."""
 
     @property
     def faults(self) -> str:
@@ -192,7 +195,23 @@ def select(
         repairs=sum(each.outcomes.total() for each in later),
         repaired=sum(int(each.solved.sum()) for each in later),
         kept_repairs=int((~is_first).sum()),
+        training_reward=_training_reward(candidates, scan, rules, objective),
     )
+
+
+def _training_reward(
+    candidates: Columns, scan: Scan, rules: RaftSettings, objective: Objective
+) -> float:
+    """Its mean over the first attempts of the first round."""
+    if objective.best_only:
+        judged, solved = scan.measured.sum(axis=1).tolist()
+        is_graded = (rules.reward_threshold or 1) < 1 or scan.has_custom_rewards
+        return (
+            scan.mean_reward if is_graded or not scan.has_tests.all() else solved / max(1, judged)
+        )
+    counted = (candidates["attempt"] == 1) & (candidates["index"] < (first_round(rules) or np.inf))
+    rewards = training_rewards(candidates, objective, scan.has_tests, rules)[counted]
+    return math.fsum(rewards) / max(1, len(rewards))
 
 
 def _choose(

@@ -160,7 +160,7 @@ def step_line(found: Mapping[str, Any], cycles: int) -> str:
     selection, training = found["selection"], found["training"]
     health = selection.get("health") or {}
     figures = (
-        ("reward", selection.get("mean_reward"), ".3f"),
+        ("reward", selection.get("training_reward"), ".3f"),
         ("pass rate", selection.get("pass_rate"), ".1%"),
         ("entropy", health.get("nats_per_token"), ".3f"),
         ("length", health.get("mean_tokens"), ".0f"),

@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from haloforge.errors import InputError
+from haloforge.model.adapter import read_info
 from haloforge.model.policy import Policy
 from haloforge.plan.shape import max_positions
 from haloforge.rollout.engine import Prompt
@@ -10,6 +11,7 @@ from haloforge.rollout.settings import Sampling
 from haloforge.runtime.session import Session
 from haloforge.schema import Problem
 from haloforge.tasks.chat import opened_reasoning
+from haloforge.tasks.sql.settings import UNCHANGED, SqlSettings
 from haloforge.tasks.task import Task
 
 _MANY = 5000  # prompts, which take some seconds
@@ -72,3 +74,13 @@ def require_context(
         f"completion tokens exceed rollout.max_model_len={limit} (too long: {len(overlong):,} of "
         f"{len(lengths):,} prompts); {advice}"
     )
+
+
+def other_sql_prompts(policy: Policy, problems: Sequence[Problem], settings: SqlSettings) -> str:
+    """A warning if the policy's training showed databases in another way."""
+    if policy.folder is None or not any(problem.database for problem in problems):
+        return ""
+    trained = UNCHANGED.model_dump() | read_info(policy.folder).config.get("sql", {})
+    now = settings.model_dump(exclude={"normalize_references"})
+    options = " ".join(f"--set sql.{key}={trained[key]}" for key in now if now[key] != trained[key])
+    return options and f"the model was trained with other prompts; for the same ones, add {options}"

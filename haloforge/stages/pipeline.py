@@ -103,7 +103,7 @@ def _check_lengths(session: Session, policy: Policy) -> None:
         check_lengths(session, policy, inputs)
         policy = replace(policy, system=common_system(inputs[0]))  # as SFT's result will have it
     teacher = resolve_policy(name) if name and not is_served(name) else None
-    problems = choose_problems(settings.raft, settings.language).problems
+    problems = choose_problems(settings.raft, settings.language, sql=settings.sql).problems
     fitting_problems(session, policy, problems, teacher)
 
 

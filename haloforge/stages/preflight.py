@@ -29,9 +29,11 @@ def check_sft(settings: Settings) -> None:
     check_trackers(settings.observe)
     if settings.model is not None:
         check_model(settings.model)
-    read_sft(settings.sft.data, settings.language, difficulty=settings.sft.difficulty)
+    read_sft(
+        settings.sft.data, settings.language, difficulty=settings.sft.difficulty, sql=settings.sql
+    )
     if isinstance(settings.sft.validation, str):
-        read_sft(settings.sft.validation, settings.language)
+        read_sft(settings.sft.validation, settings.language, sql=settings.sql)
 
 
 def check_raft(settings: Settings) -> int:
@@ -45,7 +47,9 @@ def check_raft(settings: Settings) -> int:
     if settings.raft.teacher and not is_served(settings.raft.teacher):
         check_model(settings.raft.teacher)
     begun = begun_with(Path(settings.raft.output))
-    problems = choose_problems(settings.raft, settings.language, begun=begun).problems
+    problems = choose_problems(
+        settings.raft, settings.language, begun=begun, sql=settings.sql
+    ).problems
     if settings.raft.use_references and not any(map(reference_answer, problems)):
         raise InputError(f"raft.use_references: no problem in {settings.raft.prompts} has one")
     for problem in problems:
@@ -108,7 +112,7 @@ def check_pipeline(settings: Settings, fresh: bool = False) -> None:
     check_sft(settings)
     check_raft(settings)
     check_benchmark(settings)
-    trained: Sequence[Problem] = choose_problems(settings.raft, settings.language).problems
+    trained = choose_problems(settings.raft, settings.language, sql=settings.sql).problems
     if settings.sft.data == settings.raft.prompts:  # SFT learns the answers to all of them
         trained = read_source(settings.raft.prompts, settings)
     held_out = {"benchmark.prompts": problems_to_measure(settings).problems}
@@ -126,7 +130,9 @@ def check_pipeline(settings: Settings, fresh: bool = False) -> None:
         say_once(
             "warning: raft.checkpoint is not used after SFT; set sft.data=null to start from it"
         )
-    rows = read_sft(sft.data, settings.language, settings.system, sft.difficulty, sft.limit)
+    rows = read_sft(
+        sft.data, settings.language, settings.system, sft.difficulty, sft.limit, sql=settings.sql
+    )
     answered = {question_digest(row[:-1]) for row in rows}
     for setting, problems in held_out.items():
         if both := [problem for problem in problems if question_of(problem) in answered]:

@@ -151,7 +151,9 @@ def read_inputs(
     """The conversations to train on, those held out, and the training settings (see `read_sft` for
     the other arguments)."""
     chosen, defaults = settings.sft, (settings.language, settings.system)
-    read = partial(read_sft, beside=beside, keep_empty=keep_empty, format_3=format_3)
+    read = partial(
+        read_sft, beside=beside, keep_empty=keep_empty, format_3=format_3, sql=settings.sql
+    )
     rows = read(chosen.data, *defaults, chosen.difficulty, chosen.limit)
     held_out: Sequence[list[Message]] = []
     if isinstance(chosen.validation, str):

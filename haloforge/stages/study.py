@@ -179,7 +179,7 @@ def _settings_digest(settings: Settings, released: bool = False, format_3: bool 
 
     def chosen_by(choice: Choice) -> list[Problem]:
         earlier = as_released(choice.prompts, settings.language) if released else None
-        problems = choose_problems(choice, settings.language, earlier).problems
+        problems = choose_problems(choice, settings.language, earlier, sql=settings.sql).problems
         return [*map(as_format_3, problems)] if format_3 else problems
 
     is_suite = suite_of(settings.benchmark.prompts) is not None
@@ -194,6 +194,7 @@ def _settings_digest(settings: Settings, released: bool = False, format_3: bool 
         tuned.limit,
         keep_empty=released,
         format_3=format_3,
+        sql=settings.sql,
     )
     return digest(json.dumps(identity, sort_keys=True), *map(prompts_digest, problems), *rows)
 

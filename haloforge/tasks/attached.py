@@ -26,7 +26,9 @@ _SOURCE = re.compile(r"(.*), (?:line|row) \d+")
 _LANGUAGES = {".py": "python", ".rs": "rust", ".go": "go", ".java": "java", ".ts": "typescript"}
 _LANGUAGES |= dict.fromkeys((".js", ".mjs", ".cjs"), "javascript")
 _LANGUAGES |= dict.fromkeys((".cpp", ".cc", ".cxx", ".h", ".hpp"), "cpp") | {".c": "c"}
-SHOWN_SCHEMA = re.compile(r"\AThe SQLite database has this schema:\n\n```sql\n.*?\n```\n\n", re.S)
+SHOWN_SCHEMA = re.compile(
+    r"\AThe SQLite database has this schema:\n\n```sql\n(?P<schema>.*?)\n```\n\n", re.S
+)
 QUERY_COLUMNS = ("query", "sql", "SQL", "gold_sql")
 _DATABASE_FILE = re.compile(r"(?i)\.(?:sqlite3?|db3?|sql)\Z")
 _FILES = "Answer with these files, each in a code block after a line with its path: "

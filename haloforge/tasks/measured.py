@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from haloforge.schema import Problem
 from haloforge.tasks.problems import choose_problems, read_problems
+from haloforge.tasks.sql.formatting import formatted_problems
 from haloforge.tasks.sql_protocols import with_official_rule
 from haloforge.tasks.suites import BASE, INSTRUCT, Style, Suite, load_suite, suite_of
 from haloforge.tasks.suites.protocol import OFFICIAL, SAMPLED_TOP_P, Protocol
@@ -36,7 +37,9 @@ def problems_to_measure(
     chosen = settings.benchmark
     suite = suite_of(chosen.prompts)
     if suite is None:
-        problems, excluded = choose_problems(chosen, settings.language, begun=begun)
+        problems, excluded = choose_problems(
+            chosen, settings.language, begun=begun, sql=settings.sql
+        )
         return Measured(_by_protocol(problems, settings), excluded, None)
     style: Style = INSTRUCT if chat else BASE
     if chosen.prompt_style != "auto":
@@ -53,7 +56,8 @@ def read_source(source: str, settings: "Settings") -> list[Problem]:
     """All problems of `source`, which may be a suite, to judge stored samples. For samples of base
     models the settings must have the prompt style `base`."""
     if suite_of(source) is None:
-        return _by_protocol(read_problems(source, settings.language), settings)
+        problems = formatted_problems(read_problems(source, settings.language), settings.sql)
+        return _by_protocol(problems, settings)
     chosen = settings.benchmark.model_copy(
         update={"prompts": source, "exclude": None, "limit": None, "difficulty": []}
     )

@@ -28,6 +28,8 @@ from haloforge.tasks.parsing import as_name as as_name
 from haloforge.tasks.parsing import is_answered as is_answered
 from haloforge.tasks.parsing import own_problem
 from haloforge.tasks.parsing import parse_problem as parse_problem
+from haloforge.tasks.sql.formatting import formatted_problems
+from haloforge.tasks.sql.settings import UNCHANGED, SqlSettings
 from haloforge.tasks.task import Task
 from haloforge.verify.pinning import by_digest, pinned
 
@@ -182,6 +184,7 @@ def choose_problems(
     language: str | None,
     problems: list[Problem] | None = None,
     begun: str | None = None,
+    sql: SqlSettings = UNCHANGED,
 ) -> Chosen:
     """The problems of `choice`, from its source or from `problems`: of its difficulties, without
     the ids in the file `exclude`, at most `limit`. Raises InputError where none is left, and where
@@ -192,7 +195,7 @@ def choose_problems(
     if problems is None and begun is not None:
         for reading in earlier_readings(choice.prompts, language):
             with suppress(InputError):
-                earlier = choose_problems(choice, language, reading)
+                earlier = choose_problems(choice, language, reading, sql=sql)
                 if prompts_digest(earlier.problems) == begun:
                     return earlier
     if problems is None:
@@ -208,7 +211,7 @@ def choose_problems(
     if not kept:
         raise InputError(f"{choice.exclude}: leaves out every problem of {choice.prompts}")
     subset = fixed_subset(kept, choice.limit, lambda problem: problem.problem_id)
-    return Chosen(list(subset), len(problems) - len(kept))
+    return Chosen(formatted_problems(subset, sql), len(problems) - len(kept))
 
 
 def read_ids(path: Path) -> set[str]:

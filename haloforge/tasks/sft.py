@@ -2,6 +2,7 @@
 
 from array import array
 from collections.abc import Collection, Iterable, Sequence
+from functools import lru_cache
 from pathlib import Path
 from typing import cast
 
@@ -25,6 +26,10 @@ from haloforge.tasks.problems import (
     fixed_subset,
     read_problems,
 )
+from haloforge.tasks.sql.formatting import formatted_conversation, names_database
+from haloforge.tasks.sql.settings import UNCHANGED, SqlSettings
+
+_CACHED_ROWS = 2**14
 
 
 def read_sft(
@@ -36,6 +41,7 @@ def read_sft(
     beside: bool = True,
     keep_empty: bool = False,
     format_3: bool = False,
+    sql: SqlSettings = UNCHANGED,
 ) -> Sequence[list[Message]]:
     """The conversations in `source`: the references of a bundled set such as `starter`, or a file
     of rows; none for None. Rows without a question or an answer are left out, and reported.
@@ -63,10 +69,15 @@ def read_sft(
         if keep_empty or not beside:
             return conversation(row if beside else without_beside(row), place)
         turns = conversation_in(row, place, language, notes.ignored)
-        if isinstance(turns, LeftOut) or not format_3:
+        if isinstance(turns, LeftOut):
+            return turns
+        turns = formatted_conversation(turns, row, place, sql)
+        if not format_3:
             return turns
         return [{**turn, "content": without_note(turn["content"])} for turn in turns]
 
+    if len(stored) and names_database(stored[0]):  # a run reads each row several times
+        read = lru_cache(_CACHED_ROWS)(read)
     for index in range(len(stored)):
         if isinstance(found := read(index), LeftOut):
             notes.leave_out(stored.place(index), found.reason)

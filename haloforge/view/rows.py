@@ -19,7 +19,10 @@ from haloforge.view.columns import NOT_KEPT
 from haloforge.view.index import Index, Place, Table
 from haloforge.view.sources import Source
 
-_NULLABLE = ("logprob_sum", "raw_outcome", "parent", "program_hash", "trivial", "custom_reward")
+_NULLABLE = (
+    *("logprob_sum", "raw_outcome", "parent"),
+    *("program_hash", "trivial", "custom_reward", "result_hash"),
+)
 _T = TypeVar("_T")
 
 

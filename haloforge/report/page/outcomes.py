@@ -132,7 +132,7 @@ def rewards(run: Run) -> Plot | None:
         first = {f"cycle {each.number}": each.selection.get("mean_reward") for each in run.cycles}
         known = zip(map(first.get, counted), means, strict=True)
         means = [mean if own is None else own for own, mean in known]
-    finding = f"Mean reward, {span(names[0], names[-1])}: {course(means, figure, 3)}."
+    finding = f"Mean graded reward, {span(names[0], names[-1])}: {course(means, figure, 3)}."
     if len(counted) <= 10:
         look: dict[str, Any] = {"ha": "center", "va": "bottom", "fontsize": 8.5, "color": svg.INK}
         for x, mean in enumerate(means):

@@ -16,7 +16,8 @@ _T = TypeVar("_T")
 _MAX_SHOWN = 25
 # Each curve's title, its path in a cycle's record, and its format in tables.
 _CURVES = {
-    "mean reward": (("selection", "mean_reward"), ".3f"),
+    "training reward": (("selection", "training_reward"), ".3f"),
+    "graded reward": (("selection", "mean_reward"), ".3f"),
     "pass rate": (("selection", "pass_rate"), ".1%"),
     "entropy, nats per token": (("selection", "health", "nats_per_token"), ".3f"),
     "tokens per completion": (("selection", "health", "mean_tokens"), ".0f"),

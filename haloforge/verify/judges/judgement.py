@@ -40,6 +40,8 @@ class Judgement:
     """Whether another run would give the same: no deadline was near, no failure of the machine."""
     reward: float | None = None
     """A custom verifier's own reward. None derives it from the outcome."""
+    result_hash: str | None = None
+    """A digest of a query's rows, for voting. It is empty if they exceed the output limit."""
 
 
 def is_lasting(result: RunResult, wall_s: float = math.inf) -> bool:

@@ -5,10 +5,11 @@ from dataclasses import replace
 from pathlib import Path
 
 from haloforge.languages.sql_clauses import is_ordered as is_ordered
-from haloforge.schema import Outcome, Problem
+from haloforge.schema import Outcome, Problem, digest
 from haloforge.verify.judges.judgement import Judgement, failure, is_lasting
 from haloforge.verify.limits import MIB, run_limits
 from haloforge.verify.mirrors import reachable
+from haloforge.verify.process import RunResult
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.snapshots import here
@@ -39,11 +40,12 @@ def judge_sql(
     limits = replace(limits, writes=True, file_mb=limits.file_mb + temporary_mb)
     rule = _rule(problem.comparison, problem.test_code, Runner(source, sandbox, limits))
     result = rule.run(query)
+    tables = tables_of(result) if result.clean else []
     outcome, reason = failure(result) or (Outcome.PASSED, "")
     if outcome is Outcome.RUNTIME_ERROR and result.stderr:
         reason = result.stderr.decode(errors="replace").strip()
         outcome = Outcome.COMPILE_ERROR if result.exit_code == in_sandbox.INVALID else outcome
-    elif result.clean and (reason := rule.difference(tables_of(result))):
+    elif result.clean and (reason := rule.difference(tables)):
         outcome = Outcome.WRONG_ANSWER
     return Judgement(
         outcome,
@@ -54,7 +56,19 @@ def judge_sql(
         diagnostics=reason,
         run_ms=result.wall_ms,
         lasting=is_lasting(result, limits.wall_s),
+        result_hash=_result_hash(tables[0], result, limits.output_kb) if tables else None,
     )
+
+
+def _result_hash(table: Table, result: RunResult, output_kb: int) -> str:
+    """A large reference raises the output limit. The vote must not depend on that."""
+    if result.stdout.find(b"\n{") > 1024 * output_kb:
+        return ""
+    rows = (
+        [int(value) if type(value) is float and value.is_integer() else value for value in row]
+        for row in table.rounded().rows
+    )
+    return digest(table.columns, sorted(map(ascii, rows)))
 
 
 @functools.lru_cache(maxsize=128)

@@ -45,6 +45,7 @@ def judged(problem, index, outcome, text=READS, end="stop", raw=None, toolchain=
         "program_hash": None,
         "trivial": None,
         "custom_reward": None,
+        "result_hash": None,
     }
     return Judged({**identity, **drawn, **told}, {**identity, **verdict})
 

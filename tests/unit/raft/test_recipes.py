@@ -90,3 +90,13 @@ def test_a_setting_that_cannot_apply_is_refused(run, settings, message):
     with pytest.raises(InputError, match=message):
         run.go(*settings.split())
     assert not run.output.exists()
+
+
+@pytest.mark.parametrize(("credit", "rows", "reward"), [(0, 2, 0.25), (0.2, 4, 0.32), (1, 4, 0.6)])
+def test_partial_credit_ranks_wrong_completions_and_is_reported(tmp_path, credit, rows, reward):
+    samples = [Row("a", 0, 1.0), Row("a", 1, 0.7), Row("b", 0, 0.7), Row("b", 1, 0.0)]
+    write_cycle(tmp_path, 1, samples)
+    config, problems = RaftSettings(objective="dr-grpo", partial_credit=credit), map(problem, "ab")
+    selection = select(tmp_path, 1, [*problems], config, VerifySettings(), 0, DrGrpo())
+    assert selection.rows == rows
+    assert (selection.training_reward, selection.mean_reward) == pytest.approx((reward, 0.6))

@@ -220,3 +220,8 @@ RaftSettings.overlong_penalty: 1.0
 RaftSettings.train_on_truncated: false
 RaftSettings.max_refills: 0
 RaftSettings.prefix_group_size: 1
+RaftSettings.partial_credit: 0.0
+SqlSettings.schema_format: create
+SqlSettings.example_values: 0
+SqlSettings.matched_values: 0
+SqlSettings.normalize_references: false

@@ -1,0 +1,33 @@
+"""Majority voting by execution: the most common result of a problem's queries wins."""
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Sequence
+
+from haloforge.schema import UNSCORED, Problem
+from haloforge.store.shards import Judged
+
+
+def winners(problems: Iterable[Problem], judged: Iterable[Judged]) -> dict[str, Judged]:
+    """The chosen sample of each problem with a database. There are none if a query ran without
+    its result being recorded, as in older runs and with a custom verifier."""
+    names = {problem.problem_id for problem in problems if problem.database}
+    groups: defaultdict[str, list[Judged]] = defaultdict(list)
+    for row in judged:
+        if row.sample["problem_id"] in names and row.verdict["outcome"] not in UNSCORED:
+            if row.verdict["ran"] and row.verdict.get("result_hash") is None:
+                return {}
+            groups[row.sample["problem_id"]].append(row)
+    return {name: _winner(group) for name, group in groups.items()}
+
+
+def _winner(group: Sequence[Judged]) -> Judged:
+    """Ties go to the most likely query, and then to the first. Outcomes play no part."""
+    votes = Counter(filter(None, (row.verdict.get("result_hash") for row in group)))
+    return max(
+        group,
+        key=lambda row: (
+            votes[row.verdict.get("result_hash")],
+            row.sample["logprob_sum"] or 0.0,
+            -row.sample["index"],
+        ),
+    )

@@ -1,0 +1,1 @@
+"""How databases and reference queries are shown to a model."""

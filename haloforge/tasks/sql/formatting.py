@@ -1,0 +1,114 @@
+"""Applies the `sql` settings to problems and to conversations. Ids and verdicts do not change."""
+
+import re
+import sqlite3
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from typing import Any
+
+from haloforge.errors import InputError
+from haloforge.schema import Message, Problem
+from haloforge.tasks.asking import with_language_told, without_note
+from haloforge.tasks.attached import SHOWN_SCHEMA
+from haloforge.tasks.forms.own import problem_in
+from haloforge.tasks.sql.schemas import compact_schema, mentioned_values
+from haloforge.tasks.sql.settings import UNCHANGED, SqlSettings
+from haloforge.verify.snapshots import here
+from haloforge.verify.sql.databases import FILE, address_of, database_snapshot, is_script
+from haloforge.verify.sql.running import Source
+
+_ONE_BLOCK = re.compile(r"\s*```sql\n((?:(?!```).)*)```\s*", re.S)
+
+
+def formatted_problems(problems: Iterable[Problem], settings: SqlSettings) -> list[Problem]:
+    """Raises InputError for a database that cannot be read."""
+    if settings == UNCHANGED:
+        return list(problems)
+    return [_problem(each, settings) if each.database else each for each in problems]
+
+
+def formatted_conversation(
+    turns: list[Message], row: dict[str, Any], place: str, settings: SqlSettings
+) -> list[Message]:
+    """The `turns` that were read from an SFT `row`. Raises InputError that names `place`."""
+    if settings == UNCHANGED or len(turns) < 2:
+        return turns
+    *before, question, answer = turns
+    shown = SHOWN_SCHEMA.match(question["content"])
+    database = problem_in(row, place).database if names_database(row) else None
+    if shown and not database:
+        if settings.shows_values:
+            raise InputError(
+                f"{place}: field 'database' is missing, which sql.example_values and "
+                "sql.matched_values need; train on the file of problems instead"
+            )
+        database = shown["schema"]
+    if not database:
+        return turns
+    with _reading(database, place) as source:
+        if block := settings.normalize_references and _ONE_BLOCK.fullmatch(answer["content"]):
+            answer = {**answer, "content": f"```sql\n{_normalized(block[1], source)}\n```"}
+        prompt = _prompt(question["content"], source, settings)
+    return [*before, {**question, "content": prompt}, answer]
+
+
+def names_database(row: dict[str, Any]) -> bool:
+    return bool(row.get("db_id") or row.get("database"))
+
+
+def prompt_for(database: str, question: str, settings: SqlSettings) -> str:
+    """The prompt for a new question. Raises InputError."""
+    if not question.strip():
+        raise InputError("the question is empty")
+    row = {"prompt": question, "database": database, "reference": "SELECT 1"}
+    problem = with_language_told(problem_in(row, database))
+    return str(formatted_problems([problem], settings)[0].prompt)
+
+
+def _problem(problem: Problem, settings: SqlSettings) -> Problem:
+    changed: dict[str, Any] = {}
+    with _reading(str(problem.database), f"problem '{problem.problem_id}'") as source:
+        if problem.prompt:
+            changed["prompt"] = _prompt(problem.prompt, source, settings)
+        elif problem.messages:
+            *before, last = problem.messages
+            prompt = _prompt(last["content"], source, settings)
+            changed["messages"] = [*before, {**last, "content": prompt}]
+        if settings.normalize_references and (query := problem.reference.get("sql")):
+            changed["reference"] = {"sql": _normalized(query, source)}
+    return problem.model_copy(update=changed)
+
+
+def _prompt(prompt: str, source: Source, settings: SqlSettings) -> str:
+    """A prompt that shows the schema in the user's own way is kept."""
+    if settings.schema_format != "compact" or not (shown := SHOWN_SCHEMA.match(prompt)):
+        return prompt
+    rest = prompt[shown.end() :]
+    question = without_note(rest)
+    values = mentioned_values(source, question, settings.matched_values)
+    parts = (
+        rest.removeprefix(question).strip(),  # in front, all questions share the request's tokens
+        f"The SQLite database has these tables:\n{compact_schema(source, settings.example_values)}",
+        f"Question: {question}" + (f"\nValues: {', '.join(values)}" if values else ""),
+    )
+    return "\n\n".join(filter(None, parts))
+
+
+def _normalized(query: str, source: Source) -> str:
+    from haloforge.tasks.sql.normalizing import normalized  # sqlglot is slow to import
+
+    return normalized(query.strip(), source)
+
+
+@contextmanager
+def _reading(database: str, place: str) -> Iterator[Source]:
+    try:
+        if is_script(database):
+            yield Source(":memory:", database)
+        else:
+            yield Source(address_of(here(str(database_snapshot(database))) / FILE))
+    except sqlite3.Error as error:
+        raise InputError(
+            f"{place}: field 'database': SQLite cannot create its schema again ({error}), which "
+            "the `sql` settings need; leave them out"
+        ) from None
