@@ -155,10 +155,10 @@ def prompts_command(
 
 
 @click.command("sql-prompt")
-@click.argument("database")
+@click.argument("database", type=FILE)
 @click.argument("question")
 @given_options
-def sql_prompt_command(database: str, question: str, **options: Any) -> None:
+def sql_prompt_command(database: Path, question: str, **options: Any) -> None:
     """Prints the prompt for a question about a SQLite database.
 
     Give it the settings of the training, so that the model sees the prompt that it has learned.
@@ -170,4 +170,4 @@ def sql_prompt_command(database: str, question: str, **options: Any) -> None:
     settings = settings_of(**options)
     from haloforge.tasks.sql.formatting import prompt_for
 
-    click.echo(prompt_for(database, question, settings.sql))
+    click.echo(prompt_for(str(database), question, settings.sql))

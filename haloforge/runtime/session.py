@@ -13,9 +13,7 @@ import ray
 
 from haloforge.config import Settings
 from haloforge.console.progress import Report
-from haloforge.console.quiet import (
-    native_stderr_to,
-)
+from haloforge.console.quiet import native_stderr_to
 from haloforge.errors import InfraError, ResourceError
 from haloforge.model.bases import Base, same_form
 from haloforge.model.card import correct_card

@@ -43,7 +43,7 @@ from tests.support.builders.seeds import record
 from tests.support.paths import ROOT
 
 # What they tell is for people, or goes on until it is stopped.
-_WITHOUT = {"view", "serve", "setup", "submit"}
+_WITHOUT = {"view", "serve", "setup", "submit", "data sql-prompt"}
 
 
 def document(*arguments, code=0):

@@ -89,7 +89,8 @@ def test_each_cycle_prints_one_line_and_the_report_has_its_curves(run, capsys):
     assert [json.loads(line)["cycle"] for line in rates] == sorted([*range(1, 31)] * 2)
     assert "16 of 30 cycles are shown" in cycles_table(run.records)
     page = write_page(run.output).path.read_text()
-    assert "From cycle 1-2 to cycle 29-30: mean reward 0.500 to 0.500; pass rate 50.0%" in page
+    assert "From cycle 1-2 to cycle 29-30: training reward 0.500 to 0.500; graded" in page
+    assert "graded reward 0.500 to 0.500; pass rate 50.0%" in page
 
 
 def test_a_cycle_reads_no_more_records_than_the_one_before(run, monkeypatch):

@@ -215,6 +215,7 @@ def test_each_setting_and_option_that_is_a_text_is_known_to_be_read_or_not():
                     others.add(option.name)
     others -= {"backend", "topic", "writer"}  # of `data generate`, which no job runs
     others -= {"keep", "pytest_args", "variables"}  # of `data mine`; paths are in the project
+    others -= {"question"}  # of `data sql-prompt`
     assert others == {"address", "assignments", "fields", "language", "parts", "suites", "tests"}
 
 
