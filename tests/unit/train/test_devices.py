@@ -44,6 +44,7 @@ def train(tiny_model, tmp_path, monkeypatch):
     """Runs one job in this process. Returns what the worker keeps, and the folder of its files."""
     for name in ("get", "put"):
         monkeypatch.setattr(ray, name, lambda value: value)
+    monkeypatch.setattr(ray, "get_runtime_context", MagicMock())  # it would start Ray
     monkeypatch.setattr("gc.collect", lambda: 0)  # it takes seconds in the process of the tests
     monkeypatch.setattr(output_layer, "CHUNK_LOGITS", 5 * 384)
     monkeypatch.setitem(BLOCK_TOKENS, "cpu", 6)
