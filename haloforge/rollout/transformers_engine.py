@@ -4,12 +4,15 @@ import asyncio
 import gc
 import os
 from bisect import bisect_left
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from safetensors import safe_open
+
 from haloforge.errors import InfraError
+from haloforge.model.layout import ADAPTER
 from haloforge.model.policy import Policy
 from haloforge.model.scoring import score_tokens
 from haloforge.rollout.engine import (
@@ -56,6 +59,7 @@ class TransformersEngine(Engine):
         self._model = self._load(spec.base.path)
         self.tokenizer = spec.base.tokenizer()
         self.keeps_marks = reasons_in_marks(self.tokenizer)
+        self._adapter_form: object = None
         self._waiting: list[_Request] = []
         self._worker: asyncio.Task[None] | None = None
 
@@ -101,12 +105,7 @@ class TransformersEngine(Engine):
         from haloforge.rollout.seeded import SeededChoice  # imports torch
 
         torch = self._torch
-        pad = self._spec.stop_token_ids[0]
         prompts = [request.prompt.token_ids for request in batch]
-        width = max(map(len, prompts))
-        rows = [[pad] * (width - len(ids)) + ids for ids in prompts]
-        mask = [[0] * (width - len(ids)) + [1] * len(ids) for ids in prompts]
-        input_ids = torch.tensor(rows, device=self._device)  # [batch, width]
         sampled = sampling.temperature > 0
         drawn: list[Any] = []  # of each step: [batch, 1]
         seeds, processors = [request.prompt.seed_after(0) for request in batch], []
@@ -115,21 +114,20 @@ class TransformersEngine(Engine):
             sampled, processors, drawn = False, [choice], choice.logprobs
         with torch.inference_mode():
             output = self._model.generate(
-                input_ids=input_ids,
-                attention_mask=torch.tensor(mask, device=self._device),
+                **self._padded(prompts),
+                **self._shared_cache(prompts),
                 max_new_tokens=sampling.max_tokens,
                 do_sample=sampled,
                 temperature=sampling.temperature if sampled else None,
                 top_p=sampling.top_p if sampled else None,
                 top_k=sampling.top_k if sampled else None,
                 eos_token_id=list(self._spec.stop_token_ids),
-                pad_token_id=pad,
                 stopping_criteria=[self._calls(batch, drawn)],
                 return_dict_in_generate=True,
                 output_scores=sampling.logprobs and not processors,
                 logits_processor=processors,
             )
-        tokens = output.sequences[:, width:]  # [batch, new]
+        tokens = output.sequences[:, max(map(len, prompts)) :]  # [batch, new]
         logprobs: list[Any] = [None] * len(batch)
         if sampling.logprobs:
             logprobs = torch.cat(drawn, dim=1).tolist()
@@ -137,6 +135,30 @@ class TransformersEngine(Engine):
             self._completion(request.prompt, row, row_logprobs, sampling)
             for request, row, row_logprobs in zip(batch, tokens.tolist(), logprobs, strict=True)
         ]
+
+    def _padded(self, prompts: Sequence[Sequence[int]]) -> dict[str, Any]:
+        """The arguments of `generate` for these prompts."""
+        pad, width = self._spec.stop_token_ids[0], max(map(len, prompts))
+        rows = [[pad] * (width - len(ids)) + [*ids] for ids in prompts]
+        mask = [[0] * (width - len(ids)) + [1] * len(ids) for ids in prompts]
+        ids, is_token = (self._torch.tensor(each, device=self._device) for each in (rows, mask))
+        return {"input_ids": ids, "attention_mask": is_token, "pad_token_id": pad}
+
+    def _shared_cache(self, prompts: Sequence[Sequence[int]]) -> dict[str, Any]:
+        """An argument of `generate` with the keys and values of all but each prompt's last token.
+        The samples of a problem compute them once. Recurrent states are not shared."""
+        numbers: dict[tuple[int, ...], int] = {}
+        rows = [numbers.setdefault(tuple(ids[:-1]), len(numbers)) for ids in prompts]
+        if len(numbers) == len(rows) or () in numbers or self._model._is_stateful:
+            return {}
+        cache = self._model.generate(
+            **self._padded([*numbers]),
+            max_new_tokens=1,
+            use_cache=True,
+            return_dict_in_generate=True,
+        ).past_key_values
+        cache.reorder_cache(self._torch.tensor(rows))
+        return {"past_key_values": cache, "use_cache": True}
 
     def _calls(self, batch: list[_Request], logprobs: list[Any]) -> Callable[..., Any]:
         """A stopping criterion that never stops, but calls each `on_first_token` once. Where scores
@@ -192,14 +214,20 @@ class TransformersEngine(Engine):
             self._model = await asyncio.to_thread(self._load, folder)
 
     def _take_adapter(self, policy: Policy) -> None:
-        from peft import PeftModel
+        from peft import PeftModel, load_peft_weights, set_peft_model_state_dict
 
         if policy.base.digest != self._spec.base.digest:
             raise InfraError(f"{policy.name} is no policy on the base that the engine holds")
-        if isinstance(self._model, PeftModel):
-            self._model = self._model.unload()
-        if policy.adapter is not None:
-            self._model = PeftModel.from_pretrained(self._model, policy.adapter).eval()
+        loaded, self._adapter_form = self._adapter_form, None
+        form = policy.adapter and _form_of(policy.adapter)
+        if form and form == loaded:  # new layers would first be filled with random weights
+            set_peft_model_state_dict(self._model, load_peft_weights(str(policy.adapter), "cpu"))
+        else:
+            if isinstance(self._model, PeftModel):
+                self._model = self._model.unload()
+            if policy.adapter is not None:
+                self._model = PeftModel.from_pretrained(self._model, policy.adapter).eval()
+        self._adapter_form = form
 
     async def sleep(self) -> None:
         self._model.to("cpu")
@@ -211,6 +239,14 @@ class TransformersEngine(Engine):
     async def stop(self) -> None:
         if self._worker is not None:
             self._worker.cancel()
+
+
+def _form_of(adapter: Path) -> object:
+    """Equal for adapters that differ only in the values of their weights, or None if unknown."""
+    if not (adapter / ADAPTER).is_file():
+        return None
+    with safe_open(adapter / ADAPTER, "pt") as tensors:
+        return (adapter / "adapter_config.json").read_bytes(), sorted(tensors.keys())
 
 
 def _end(prompt: Prompt, text: str, sampling: Sampling) -> tuple[int, int] | None:

@@ -1,5 +1,6 @@
 """Each family is planned, rendered, adapted and merged as its own checkpoint requires."""
 
+import asyncio
 import json
 import re
 import shutil
@@ -20,7 +21,9 @@ from haloforge.model.policy import resolve_policy
 from haloforge.model.scoring import score_tokens
 from haloforge.model.tokenizer import load_tokenizer, tokenizer_folder
 from haloforge.plan.shape import shape_of
-from haloforge.rollout.engine import block_is_open, reasons_in_marks
+from haloforge.rollout.engine import EngineSpec, Prompt, block_is_open, reasons_in_marks
+from haloforge.rollout.settings import RolloutSettings, Sampling
+from haloforge.rollout.transformers_engine import TransformersEngine
 from haloforge.rollout.vllm_failures import require_cpu_kernels
 from haloforge.tasks import chat
 from haloforge.train.loss import rows_stay_apart
@@ -218,3 +221,18 @@ def test_the_card_s_example_gives_the_trainer_s_log_probabilities(name, base, tm
     exec(example.replace("FOLDER", str(tmp_path)), names)
     found = score_tokens(names["model"].eval(), TOKENS)
     assert found == pytest.approx(score_tokens(model, TOKENS), abs=1e-3)
+
+
+@pytest.mark.parametrize("name", FAMILIES)
+def test_samples_that_share_a_prompt_are_those_of_the_prompt_alone(base, name, monkeypatch):
+    monkeypatch.setenv("OMP_NUM_THREADS", "1")  # the engine sets it
+    spec = EngineSpec(resolve_policy(str(base(name))).base, RolloutSettings(dtype="float32"), (2,))
+    engine = TransformersEngine(spec)
+    greedy = Sampling(temperature=0, top_p=1, max_tokens=3, stop_at_fence=False, logprobs=True)
+
+    async def logprobs(*prompts):
+        completions = await asyncio.gather(*(engine.generate(Prompt(p), greedy) for p in prompts))
+        return [value for each in completions for value in each.logprobs]
+
+    alone = asyncio.run(logprobs(TOKENS, TOKENS[:5]))
+    assert asyncio.run(logprobs(*[TOKENS, TOKENS[:5]] * 2)) == pytest.approx(alone * 2, abs=1e-4)
