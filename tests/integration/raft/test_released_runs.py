@@ -57,7 +57,8 @@ def test_a_run_of_the_second_release_resumes(tmp_path, here, name):
     first, second = resume(here, run, raft_command(tmp_path, name, 2))
     for field in ("policy", "selection", "rounds"):
         assert first[field] == released[field]
-    assert first["training"] == released["training"] | {"grad_norm": None, "clipped_fraction": None}
+    added_since = dict.fromkeys(("grad_norm", "clipped_fraction", "kl"))
+    assert first["training"] == released["training"] | added_since
     assert second["training"]["steps"] > 0
     assert (
         second["policy"] == json.loads((run / "cycle_2_final/haloforge.json").read_text())["parent"]
@@ -84,8 +85,9 @@ def test_a_run_of_the_third_release_resumes(tmp_path, here, name):
     run = restore("1e24dd42", tmp_path) / name
     [released] = json.loads((run / STATISTICS).read_text())
     first, *later = resume(here, run, raft_command(tmp_path, name, 3))
-    for field in ("policy", "selection", "training"):
+    for field in ("policy", "selection"):
         assert first[field] == released[field]
+    assert first["training"] == released["training"] | {"kl": None}
     assert [record["selection"]["samples"] for record in later] == [64, 64]
     assert all(record["selection"]["outcomes"]["passed"] for record in later)
     if name == "short":  # the optimizer continues from the stored state
