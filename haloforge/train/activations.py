@@ -53,6 +53,9 @@ def _layer_bytes(size: ModelSize, settings: TrainSettings, width: int, mask_leng
     # With a mask, transformers repeats the keys and values for each query head.
     keys = queries if mask_length else size.key_width or queries
     values = 2 * queries + 2 * keys + mask_length + 3 * inner
+    if mask_length and size.attends_in_blocks:
+        # The blocks' outputs are concatenated, and each keeps up to a quarter more keys and values.
+        values += queries + keys // 2
     values += 7 * settings.lora.rank if settings.use_lora else normalized
     if settings.use_lora and settings.lora.dropout:  # a copy and a mask for each linear layer
         inputs = (5 * hidden + queries + inner) * (width + 1)
