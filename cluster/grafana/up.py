@@ -27,6 +27,9 @@ import sys
 import time
 import urllib.error
 import urllib.request
+from collections.abc import Callable
+from contextlib import closing, suppress
+from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any, NoReturn
 
@@ -191,8 +194,8 @@ def serve(folder: Path, prometheus_port: int, grafana_port: int) -> None:
     try:
         running["prometheus"] = start_prometheus(prometheus, folder, prometheus_port)
         running["grafana"] = start_grafana(grafana, folder, grafana_port)
-        for port in (prometheus_port, grafana_port):
-            _wait_for(port, running, folder)
+        _wait_for(prometheus_port, lambda port: _is_ready(port, folder), running, folder)
+        _wait_for(grafana_port, taken, running, folder)
         known = f"user {USER}, password: cat {shlex.quote(str(folder / 'password'))}"
         print(f"Prometheus: http://{_LOCAL}:{prometheus_port} ({known})")
         print(f"Dashboard:  http://{_LOCAL}:{grafana_port}/d/haloforge")
@@ -306,13 +309,27 @@ def _start(log: Path, *words: str, **settings: str) -> "subprocess.Popen[bytes]"
         )
 
 
-def _wait_for(port: int, running: dict[str, "subprocess.Popen[bytes]"], folder: Path) -> None:
+def _is_ready(port: int, folder: Path) -> bool:
+    """Prometheus listens before it has loaded its data, and answers 503 until then."""
+    headers = json.loads((folder / "headers.json").read_text())
+    with suppress(OSError), closing(HTTPConnection(_LOCAL, port, timeout=5)) as connection:
+        connection.request("GET", "/-/ready", headers=headers)
+        return connection.getresponse().status == 200
+    return False
+
+
+def _wait_for(
+    port: int,
+    is_ready: Callable[[int], bool],
+    running: dict[str, "subprocess.Popen[bytes]"],
+    folder: Path,
+) -> None:
     deadline = time.monotonic() + _START_S
-    while not taken(port):
+    while not is_ready(port):
         if died := _dead(running):
             fail(f"{died} did not start; see {folder / died}.log", 4)
         if time.monotonic() > deadline:
-            fail(f"nothing listens on port {port} after {_START_S:.0f} s; see {folder}/*.log", 4)
+            fail(f"nothing answers on port {port} after {_START_S:.0f} s; see {folder}/*.log", 4)
         time.sleep(0.2)
 
 

@@ -135,6 +135,7 @@ def clipped_step(session, policy, target):
     the base is named as their sampler: the trainer does not expect them to equal its own."""
     rows = [{"prompt_ids": [5], "token_ids": [6, 7], "logprobs": [-7.0, -7.0]}] * 4
     chosen = {"objective": RaftPlusPlus(), "sampler": session.policy(None)}
+    chosen["objective"].kl_coef = 0.1
     with session.observer.phase("train"):
         update_policy(session, policy, rows, target, session.settings.train, "raft", "", **chosen)
 

@@ -13,6 +13,7 @@ import sys
 import threading
 import urllib.error
 import urllib.request
+from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -113,14 +114,18 @@ def test_one_command_starts_both_and_ctrl_c_ends_them(tmp_path):
     options = ["--prometheus-port", str(ports[0]), "--grafana-port", str(ports[1])]
     command = [sys.executable, str(UP), "--folder", str(tmp_path / "kept"), *options]
     environment = {**os.environ, "PATH": f"{tmp_path}:{os.environ['PATH']}"}
-    with subprocess.Popen(
-        command,
-        env=environment,
-        stdout=subprocess.PIPE,
-        text=True,
-        # A shell has its background commands, such as these tests may be, ignore it.
-        preexec_fn=partial(signal.signal, signal.SIGINT, signal.SIG_DFL),
-    ) as running:
+    with (
+        subprocess.Popen(
+            command,
+            env=environment,
+            stdout=subprocess.PIPE,
+            text=True,
+            # A shell has its background commands, such as these tests may be, ignore it.
+            preexec_fn=partial(signal.signal, signal.SIGINT, signal.SIG_DFL),
+        ) as running,
+        ExitStack() as stack,
+    ):
+        stack.callback(running.terminate)  # otherwise a failed assertion would wait for it
         assert running.stdout is not None
         lines = [running.stdout.readline() for _ in range(3)]
         assert lines[0].startswith(f"Prometheus: http://127.0.0.1:{ports[0]} (user haloforge, ")
