@@ -1,7 +1,5 @@
 """The estimate of a trainer's memory agrees with real passes of models at their full size."""
 
-from dataclasses import replace
-
 import pytest
 from transformers import AutoConfig
 
@@ -41,7 +39,7 @@ def test_the_estimate_is_near_the_peak_and_hardly_below_it(case):
     teacher = teacher and AutoConfig.for_model(**teacher)
     peak, tokens = peak_bytes(config, settings, sequences, teacher), sum(map(sum, sequences))
     items = pass_memory(
-        replace(model_size(config, None, settings), attends_in_blocks=False),  # as in this pass
+        model_size(config, None, settings)._replace(attends_in_blocks=False),  # as in this pass
         settings,
         tokens,
         predicted=tokens,

@@ -1,7 +1,5 @@
 """The estimate of memory against real passes of a few layers. Full models are integration tests."""
 
-from dataclasses import replace
-
 import pytest
 from transformers import AutoConfig
 
@@ -22,7 +20,7 @@ def qwen3(**changes):
 )
 def test_activations_and_logits_are_the_peak_of_a_pass(given):
     settings = TrainSettings(**given)
-    size = replace(model_size(qwen3(), None, settings), attends_in_blocks=False)  # as in this pass
+    size = model_size(qwen3(), None, settings)._replace(attends_in_blocks=False)  # as in this pass
     items = trainer_memory(size, settings, 1, 4096, 4096, 4096)
     peak = peak_bytes(qwen3(), settings, [[2048, 2048]])
     assert items["activations"] + items["logits"] == pytest.approx(peak, rel=0.05)
