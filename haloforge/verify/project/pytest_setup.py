@@ -18,6 +18,7 @@ BY_POSITION = "--name-cases-by-position"
 CASES = "haloforge-cases"
 LISTED = ".haloforge-listed.json"
 """If this file exists, only the tests that it lists are run."""
+_LONGEST_ID = 100
 _POSITIONS = re.compile(r"(.*::[^\[]*)@(\d+(?:,\d+)*)")
 
 
@@ -78,6 +79,14 @@ class Listed:
 
     def pytest_configure(self, config: Any) -> None:
         config.option.continue_on_collection_errors = True
+
+    def pytest_make_parametrize_id(self, val: object) -> "str | None":
+        """Recent versions of pytest leave long texts out of ids, but published lists have them."""
+        if not isinstance(val, str) or len(val) <= _LONGEST_ID:
+            return None
+        whole = val.encode("unicode_escape").decode()
+        cut = tuple(before + whole.partition(" ")[0] for before in "[-")
+        return whole if any(whole in name or name.endswith(cut) for name in self._names) else None
 
     def pytest_collection_modifyitems(self, items: list[Any]) -> None:
         items[:] = [item for item in items if aliases(item.nodeid) & self._names]

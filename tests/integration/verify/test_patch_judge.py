@@ -139,3 +139,12 @@ def test_the_files_of_a_runner_are_not_in_the_diff_of_an_episode():
     with episode_of(with_bug(EXAMPLES["node"])[0] | {"prompt": "Fix it."}) as episode:
         assert episode.run("rm -r .haloforge") == "Exit status: 0"
         assert episode.finish()["code"] == ""
+
+
+@pytest.mark.parametrize("case", ["two and two\\n" * 10 + "]", "two", "name0]"], ids=len)
+def test_a_long_parameter_may_be_listed_as_any_version_of_pytest_names_it(case):
+    path = "tests/test_old.py"
+    files = FILES | {path: FILES[path].replace("two and two", "two and two\\n" * 10)}
+    row = ROW | {"files": files, "pass_to_pass": [f"{path}::test_same[{case}"]}
+    verdicts = [judged(row, replace(SOURCE, "a * b", result)) for result in ("b + a", "3")]
+    assert [each["outcome"] for each in verdicts] == ["passed", "wrong_answer"], verdicts
