@@ -8,7 +8,7 @@ from typing import Any
 from haloforge.benchmark.compare import differences
 from haloforge.benchmark.passk import Estimate
 from haloforge.benchmark.results import Result, faults_of
-from haloforge.model.adapter import installed_versions
+from haloforge.model.adapter import recorded_versions
 
 Estimates = Mapping[str, Mapping[str, Estimate]]
 
@@ -42,7 +42,7 @@ def summarize(results: Mapping[str, Result], seed: int) -> dict[str, Any]:
         **{key: {name: getattr(r, key) for name, r in results.items()} for key in fields},
         "at_fault": faults_of(results.values()),
         "seeds": [seed],
-        "versions": installed_versions(),
+        "versions": recorded_versions(),
     }
 
 

@@ -11,6 +11,7 @@ from packaging.requirements import Requirement
 from packaging.specifiers import SpecifierSet
 
 import haloforge
+from haloforge.commit import source_commit
 from haloforge.doctor.finding import Finding, fault, ok, warning
 from haloforge.model.adapter import installed_versions
 
@@ -37,6 +38,8 @@ def check_python(version: str | None = None) -> Finding:
 def check_haloforge() -> Finding:
     """Its version and folder, and whether it is installed, as vLLM needs to find its plugins."""
     found = f"{haloforge.__version__} in {Path(haloforge.__file__).parent}"
+    if commit := source_commit():
+        found += f", commit {commit}"
     if installed("haloforge") is None:
         found += ", not installed: vLLM does not find its plugins, so engines are slower"
         return warning("haloforge", found, "pip install --no-deps --editable .")

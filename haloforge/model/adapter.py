@@ -8,6 +8,8 @@ from typing import Any
 
 from pydantic import BaseModel, ConfigDict, ValidationError
 
+from haloforge import __version__
+from haloforge.commit import source_commit
 from haloforge.errors import InputError
 from haloforge.files.jsonl import first_fault
 from haloforge.model.bases import Base, is_revision
@@ -48,6 +50,15 @@ def installed_versions() -> dict[str, str]:
     for name in _VERSIONED:
         with suppress(PackageNotFoundError):
             versions[name] = version(name)
+    return versions
+
+
+def recorded_versions() -> dict[str, str]:
+    """The versions that a run stores. haloforge's own are those of the running code, since a
+    submitted job does not use the package that is installed on the cluster."""
+    versions = installed_versions() | {"haloforge": __version__}
+    if commit := source_commit():
+        versions["haloforge_commit"] = commit
     return versions
 
 

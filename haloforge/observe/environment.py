@@ -5,7 +5,7 @@ import platform
 
 import ray
 
-from haloforge.model.adapter import installed_versions
+from haloforge.model.adapter import recorded_versions
 from haloforge.store.machine import Environment, Hardware, cpu_name
 
 _ACCELERATOR = "accelerator_type:"  # how Ray names the resource of a kind of GPU
@@ -16,7 +16,7 @@ def environment() -> Environment:
     total = ray.cluster_resources()
     memory = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")
     return Environment(
-        versions={"python": platform.python_version(), **installed_versions()},
+        versions={"python": platform.python_version(), **recorded_versions()},
         hardware=Hardware(
             cpu=cpu_name(),
             cores=os.cpu_count() or 1,

@@ -11,7 +11,7 @@ from typing import Any
 
 from haloforge.errors import InputError, TrainerMemoryError
 from haloforge.files.jsonl import View
-from haloforge.model.adapter import AdapterInfo, finish_training, installed_versions
+from haloforge.model.adapter import AdapterInfo, finish_training, recorded_versions
 from haloforge.model.card import model_card
 from haloforge.model.layout import ADAPTER
 from haloforge.model.places import places_of
@@ -119,7 +119,7 @@ def update_policy(
         chat_template=template,
         config=session.settings.model_dump(mode="json"),
         training={"rows": len(rows), "batch_size": batch_size, **training, **(facts or {})},
-        versions=installed_versions(),
+        versions=recorded_versions(),
     )
     shutil.copy(work / METRICS, result.path)
     shutil.copytree(work / TENSORBOARD, result.path / TENSORBOARD)

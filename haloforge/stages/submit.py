@@ -31,6 +31,7 @@ import requests
 from ray.exceptions import AuthenticationError, RayError
 
 import haloforge
+from haloforge.commit import COMMIT_FILE, source_commit
 from haloforge.errors import InfraError, InputError, ResourceError
 from haloforge.files.streams import read_objects
 from haloforge.schema import digest
@@ -166,6 +167,8 @@ def stage_upload(job: Job, folder: Path) -> int:
     for target, source in copies.items():
         (folder / target).parent.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(source, folder / target)
+    if commit := source_commit():
+        (folder / haloforge.__name__ / COMMIT_FILE).write_text(commit)
     return total
 
 

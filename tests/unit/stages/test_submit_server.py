@@ -12,6 +12,7 @@ import ray
 from click.testing import CliRunner
 
 from haloforge.cli.main import cli, main
+from haloforge.commit import source_commit
 from haloforge.errors import InputError, ResourceError
 
 PASS = "Bearer pass-of-the-proxy"
@@ -100,6 +101,15 @@ def test_what_is_named_goes_along_whatever_is_ignored_here(server, tmp_path):
     assert f"ray job logs -f {there}; stop it: ray job stop {there}\n" in done.stderr
     submitted(server, *named, "--set", "raft.eval_prompts=data", "--output", "/shared/x")
     assert [*server.packages] == [package], "the same files are sent once"
+
+
+def test_the_uploaded_package_knows_its_commit(server, tmp_path, monkeypatch):
+    monkeypatch.setattr("haloforge.stages.submit.source_commit", lambda: "abc")
+    submitted(server, "raft", "--output", "/shared/x")
+    [package] = server.packages.values()
+    with ZipFile(BytesIO(package)) as sent:
+        sent.extractall(tmp_path / "node")
+    assert source_commit(tmp_path / "node" / "haloforge") == "abc"
 
 
 def test_without_its_header_the_proxy_s_refusal_is_told(server, monkeypatch):
