@@ -121,7 +121,7 @@ def train(fresh: bool, dry_run: bool, as_json: bool, **options: Any) -> None:
     \b
     Example:
         halo-forge raft train --checkpoint models/sft --prompts problems.jsonl
-        halo-forge raft train --prompts problems.jsonl --objective grpo --limit 100
+        halo-forge raft train --prompts problems.jsonl --objective grpo --problems-per-cycle 64
     """
     settings = settings_of(**options)
     from haloforge.stages.preflight import check_raft

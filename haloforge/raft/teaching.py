@@ -126,7 +126,8 @@ def taught(
     if rules.max_train_samples is not None:
         unsolved = unsolved[: rules.max_train_samples - selection.rows]
     rows = teacher.completions(unsolved, cycle)
-    line = f"the teacher solves {len(rows)} of the {len(unsolved)} problems that the policy did not"
+    solves = "the teacher solves" if teacher.model else "the references solve"
+    line = f"{solves} {len(rows)} of the {len(unsolved)} problems that the policy did not"
     if unsolved and not rows and not schedule_of(rules).is_short:
         session.report.warn(f"raft cycle {cycle}: warning: {line}")
     else:
