@@ -24,7 +24,7 @@ endif
 # anew.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: venv sandbox model libraries servers demo demo-full demo-seeds study test test-quick test-all test-share test-families test-real-model test-gpu test-gpu-cluster test-gpu-pins lint perf chaos soak clean requirements
+.PHONY: venv sandbox model libraries servers demo demo-full demo-seeds study test test-quick test-all test-share test-families test-real-model test-gpu test-gpu-cluster test-gpu-pins lint docs perf chaos soak clean requirements
 
 venv: $(STAMP)
 
@@ -136,6 +136,15 @@ lint: $(TOOLS)
 	$(BIN)/mypy
 	$(BIN)/lint-imports --no-logo
 
+# The manual as a site, in build/docs. Its tools have their own small environment.
+DOCS_VENV := build/docs-venv
+docs:
+	@sh cluster/venv.sh $(DOCS_VENV)
+	$(DOCS_VENV)/bin/uv pip install --quiet --python $(DOCS_VENV)/bin/python --no-deps \
+	  --requirement cluster/requirements-docs.txt
+	$(DOCS_VENV)/bin/sphinx-build --quiet --fail-on-warning --fresh-env docs build/docs
+	@echo "Open build/docs/index.html"
+
 perf: $(TOOLS) sandbox model
 	$(BIN)/python -m tests.perf.run
 
@@ -173,6 +182,7 @@ requirements:
 	$(COMPILE) --extra cpu --extra dev --override cluster/overrides-cpu.in $(TORCH) \
 	  -c cluster/requirements-cpu.txt --output-file cluster/requirements-test.txt \
 	  $$(grep -o "^[a-z][^= ]*" cluster/requirements-cpu.txt | sed "s/^/--no-emit-package /")
+	$(COMPILE) --extra docs --no-emit-package uv --output-file cluster/requirements-docs.txt
 	for pins in cluster/requirements-*.txt; do \
 	  grep -o "^[^ ]*==[^ +]*" $$pins | $(LOCK) | $(BIN)/python cluster/hashes.py $$pins || exit 1; \
 	done

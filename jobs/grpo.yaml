@@ -5,7 +5,12 @@
 #
 # The settings come from "Replicating DeepCoder with Tinker": tinker_cookbook/recipes/code_rl in
 # github.com/thinking-machines-lab/tinker-cookbook at 320e1c06. It reports 33.8% pass@1 on
-# LiveCodeBench v6 before and 42.7% after these 100 steps. docs/raft.md says what differs here.
+# LiveCodeBench v6 before and 42.7% after these 100 steps.
+#
+# Unlike that recipe, this one has no format reward, does not train on truncated completions, clips
+# the gradient norm at 1, and does not adapt the output layer. It judges the last code block that
+# looks like a program. It divides the summed loss by a constant, for which AdamW's small epsilon
+# makes up. To evaluate as that recipe does, add --eval-prompts and raft.eval_every=20.
 model: Qwen/Qwen3-4B-Instruct-2507
 language: python
 rollout:

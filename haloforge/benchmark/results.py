@@ -1,6 +1,6 @@
 """`results.json`: the result of a benchmark, with all that is needed to reproduce and compare it.
 
-Its JSON Schema is `results.schema.json` beside this file; docs/benchmark.md explains the fields.
+Its JSON Schema is `results.schema.json` beside this file; docs/benchmark.md explains the metrics.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence

@@ -29,9 +29,8 @@ class GenerateSettings(Section):
     max_tokens: int | None = Field(None, ge=1)
     """Total budget of prompt and completion tokens for one output, including resumed runs. If null,
     there is no limit."""
-    timeout_s: float = Field(300, gt=0)
-    """Seconds to wait for data from the server before a request times out. If you do not set it,
-    every backend waits 600 seconds instead of the listed default."""
+    timeout_s: float = Field(600, gt=0)
+    """Seconds to wait for data from the server before a request times out."""
     retries: int = Field(6, ge=0)
     """Maximum number of retries of a request after a temporary failure."""
     similar: float = Field(0.8, gt=0, le=1)

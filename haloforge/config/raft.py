@@ -37,8 +37,8 @@ class RaftSettings(Section):
 
     objective: str = "raft"
     """Training objective: `raft`, `raft++`, `reinforce-rej`, `grpo`, `dr-grpo`, `dapo`, `cispo`,
-    `gspo`, `rloo`, `maxrl`, `distill`, or a custom `file.py:Class` (see docs/raft.md). All built-in
-    objectives except `raft` and `raft++` also learn from wrong completions. For those,
+    `gspo`, `rloo`, `maxrl`, `distill`, or a custom `file.py:Class` (docs/objectives.md). All
+    built-in objectives except `raft` and `raft++` also learn from wrong completions. For those,
     `max_train_samples` is the only selection setting that applies."""
     limit: int | None = Field(None, ge=1)
     """Use only this many problems, always the same subset. If null, all are used."""

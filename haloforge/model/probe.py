@@ -19,7 +19,7 @@ from haloforge.store.layout import POLICY_CHECK, PROBE
 from haloforge.store.run import write_atomic
 
 # Limits on the root mean square of differences between log-probabilities, in multiples of the
-# rounding error. docs/results.md has the margins that were measured.
+# rounding error. tests/perf/policy_check.py measures the margins.
 _VISIBLE = 3.0
 _TOLERATED = 5.0
 _TOLERATED_OF_UPDATE = 0.35  # a merge may round away a tenth of the update

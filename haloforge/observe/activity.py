@@ -1,6 +1,6 @@
 """The activity of engines, verifiers and trainers: a row an interval in `RUN/logs/activity.jsonl`.
 
-docs/monitoring.md explains the fields. The driver measures all of it: it polls engines, while
+docs/files.md explains the fields. The driver measures all of it: it polls engines, while
 verifiers report along with their verdicts, and trainers with their steps.
 """
 

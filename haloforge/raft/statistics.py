@@ -87,7 +87,7 @@ class Statistics:
 
 
 def record(run: Path, cycle: int, score: Score | None) -> dict[str, Any]:
-    """The record of a cycle; docs/raft.md explains the fields. Seconds are over all attempts."""
+    """The record of a cycle; docs/files.md explains the fields. Seconds are over all attempts."""
     own = CycleFolder(run, cycle)
     folder, info = own.samples, read_info(own.recorded)
     training = info.training

@@ -1,6 +1,6 @@
 # SFT and five RAFT cycles of Qwen2.5-Coder-7B-Instruct on Codeforces problems in C++, on eight GPUs
 # of 80 GB. The reward is whether a program passes its tests. Not tested on GPUs, and not tuned.
-# docs/tutorial-cpp.md explains it, and has the hours that `halo-forge plan` estimates.
+# docs/tutorial-cpp.md explains it, and `halo-forge plan` estimates its hours.
 #
 #   halo-forge data prepare --dataset codeforces_cpp --for sft --output data/sft/train.jsonl
 #   halo-forge data prepare --dataset codeforces_cpp --for problems --output data/problems/train.jsonl

@@ -22,6 +22,7 @@ from haloforge.store.remote import folder_saved, removed, renamed, saved
 
 Identity = dict[str, Any]
 FIRST_DEFAULTS: dict[str, Any] = {
+    "GenerateSettings.timeout_s": 300,
     "RaftSettings.learning_rate_decay": 1.0,
     "RaftSettings.reward_threshold": 0.5,
     "RolloutSettings.engines": 1,

@@ -40,7 +40,7 @@ def open_folder(parent: str | None = None) -> Iterator[Path]:
 
 
 class Row(NamedTuple):
-    """A row of the table of attacks in `docs/attacks.md`."""
+    """A row of the table of attacks in `attacks/README.md`."""
 
     kind: str
     name: str

@@ -14,6 +14,9 @@ from haloforge.cli.stages import parsed
 from tests.support.paths import ROOT
 
 PAGES = sorted([ROOT / "README.md", *(ROOT / "docs").glob("*.md")])
+BESIDE_CODE = [
+    ROOT / folder / "README.md" for folder in ("jobs/configs", "tests", "tests/support/attacks")
+]
 COMMAND = re.compile(r"^(?:    |\| [^|]*\| `)(halo-forge [^`\n]+)", re.M)
 
 
@@ -23,7 +26,7 @@ def anchors(page):
     return {re.sub(r"[^\w\- ]", "", each.lower()).replace(" ", "-") for each in headings}
 
 
-@pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
+@pytest.mark.parametrize("page", PAGES + BESIDE_CODE, ids=lambda page: page.name)
 def test_links_lead_somewhere(page):
     for target in re.findall(r"\]\(([^)\s]+)\)", page.read_text()):
         if target.startswith("http"):
@@ -34,10 +37,18 @@ def test_links_lead_somewhere(page):
         assert not anchor or anchor in anchors(there), target
 
 
-def test_every_page_is_in_the_table():
-    text = (ROOT / "README.md").read_text()
-    assert [page.name for page in PAGES if f"(docs/{page.name})" not in text] == ["README.md"]
-    assert len(text.splitlines()) <= 120
+def test_every_page_is_in_the_contents():
+    text = (ROOT / "docs" / "index.md").read_text().partition("## Guide")[2]
+    assert [page.name for page in PAGES if f"({page.name})" not in text] == [
+        "README.md",
+        "index.md",
+    ]
+
+
+def test_the_manual_stays_short():
+    words = {page.name: len(page.read_text().split()) for page in PAGES}
+    assert sum(words.values()) <= 40_000 and words["results.md"] <= 2_000
+    assert len((ROOT / "README.md").read_text().splitlines()) <= 120
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)

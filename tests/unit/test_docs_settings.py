@@ -42,7 +42,7 @@ def test_the_values_in_those_tables_are_accepted():
         load_settings(assignments=[assignment, *teacher])
 
 
-@pytest.mark.parametrize("page", ["pipeline.md", "trl-verl.md", "tutorial-own-problems.md"])
+@pytest.mark.parametrize("page", ["pipeline.md", "tutorial-sql.md", "tutorial-own-problems.md"])
 def test_the_configurations_load(page, tmp_path):
     configurations = blocks(page, "yaml")
     assert configurations
@@ -52,7 +52,7 @@ def test_the_configurations_load(page, tmp_path):
 
 
 def test_the_custom_objective_loads_and_overrides_only_what_exists(tmp_path):
-    [source] = [block for block in blocks("raft.md", "python") if "class Mine" in block]
+    [source] = [block for block in blocks("objectives.md", "python") if "class Mine" in block]
     (tmp_path / "mine.py").write_text(source)
     objective = find_objective(f"{tmp_path / 'mine.py'}:Mine")
     overridden = {name for name in vars(objective) if not name.startswith("_")}
@@ -64,25 +64,27 @@ def test_every_recipe_is_listed():
     assert sorted(listed) == sorted(path.stem for path in RECIPES.glob("*.yaml"))
 
 
-@pytest.mark.parametrize(("gpus", "column"), [(8, 3), (1, 4)])
-def test_the_hours_in_the_cpp_tutorial_are_those_of_plan(gpus, column, tmp_path, monkeypatch):
+@pytest.mark.parametrize("gpus", [8, 1])
+def test_the_cpp_tutorial_fits_the_gpus_that_it_names(gpus, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     settings = load_settings(Path("recipe/cpp-qwen"), {"plan.gpus_per_node": gpus})
     sft, raft, benchmark = settings.sft, settings.raft, settings.benchmark
     files = {sft.data: sft.limit, raft.prompts: raft.limit, benchmark.prompts: benchmark.limit}
-    for name, count in files.items():  # the hours depend only on the numbers of rows
+    for name, count in files.items():  # the plan depends only on the numbers of rows
         Path(name).parent.mkdir(parents=True, exist_ok=True)
         jsonl(Path(name), ({"prompt": f"{name} {n}", "completion": "x"} for n in range(count)))
-    planned = plan(settings)
-    hours = {stage.name.split()[0]: stage.times * stage.hours for stage in planned.stages}
-    hours["total"] = sum(hours.values())
-    rows = re.findall(r"^\|.*\d \|$", (DOCS / "tutorial-cpp.md").read_text(), re.M)
-    cells = [[cell.strip() for cell in row.split("|")] for row in rows]
-    assert not planned.misfits
-    assert {row[1]: row[column] for row in cells} == {k: f"{v:.1f}" for k, v in hours.items()}
+    assert not plan(settings).misfits
 
 
 def test_every_data_set_is_listed():
-    text = (DOCS / "data.md").read_text()
+    text = "".join(re.findall(r"^\|[^|]+", (DOCS / "data.md").read_text(), re.M))
     names = [path.stem for path in (ROOT / "haloforge" / "data" / "catalogue").glob("*.yaml")]
-    assert names and [name for name in names if f"\n| `{name}` |" not in text] == []
+    assert names and [name for name in names if f"`{name}`" not in text] == []
+
+
+def test_every_setting_that_a_page_names_exists():
+    sections = "|".join({name.partition(".")[0] for name in KNOWN if "." in name})
+    pages = [page for page in DOCS.glob("*.md") if page.stem not in ("trl-verl", "development")]
+    text = "".join(page.read_text() for page in pages)
+    names = re.findall(rf"(?:`|--set )((?:{sections})\.[\w.]*[a-z])[`=]", text)
+    assert names and {name for name in names if not name.endswith((".csv", ".jsonl"))} <= KNOWN

@@ -1,4 +1,4 @@
-"""The table of attacks in docs/attacks.md matches the suites, and docs/sandbox.md has each kind."""
+"""The table of attacks matches the suites, and docs/sandbox.md has each kind."""
 
 from tests.support.attacking import Row
 from tests.support.attacks import (
@@ -45,7 +45,7 @@ def rows(text):
 
 def test_the_table_names_every_attack():
     attacks = [row for suite in SUITES for row in suite.TABLE]
-    page = (ROOT / "docs" / "attacks.md").read_text()
+    page = (ROOT / "tests/support/attacks/README.md").read_text()
     assert rows(page) == attacks
     assert len({row.name for row in attacks}) == len(attacks)
     assert all(row.first and row.second for row in attacks)

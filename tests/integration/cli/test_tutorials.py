@@ -19,7 +19,9 @@ from tests.support.paths import ROOT
 from tests.support.servers.serving import served
 
 pytestmark = [pytest.mark.ray, pytest.mark.compiler]
-CPP, OWN = ((ROOT / "docs" / f"tutorial-{n}.md").read_text() for n in ("cpp", "own-problems"))
+CPP, OWN, SQL = (
+    (ROOT / "docs" / f"tutorial-{n}.md").read_text() for n in ("cpp", "own-problems", "sql")
+)
 # Each cycle starts a trainer, and two show what five do.
 CPP = CPP.replace("--cycles 5", "--cycles 2").replace("cycle_5_", "cycle_2_")
 SMALL = (
@@ -52,6 +54,15 @@ def follow(steps, folder, model, **environment):
             timeout=800,
         )
         assert done.returncode == 0, f"{words}: {done.stderr}"
+
+
+def write_files(page, folder, config):
+    """Saves the page's settings and its script, and runs the script."""
+    [[script]] = commands(page, "python")
+    for language, name in (("python", script), ("yaml", config)):
+        [text] = re.findall(rf"^```{language}\n(.*?)^```", page.split("````")[0], re.S | re.M)
+        (folder / name).write_text(text)
+    subprocess.run([sys.executable, script], cwd=folder, check=True)
 
 
 def results(folder):
@@ -88,14 +99,9 @@ def test_own_problems_from_a_file_to_a_served_model(tmp_path):
     # It solves the problems of one group, and the references teach the others.
     answer = "```python\ndef pick(numbers):\n    return [x for x in numbers if x > "
     model = make_scripted_model(tmp_path / "tiny", answer, ["3]\n```", "5]\n```"])
-    for language, name in (("python", "make_problems.py"), ("yaml", "my.yaml")):
-        [text] = re.findall(rf"^```{language}\n(.*?)^```", OWN.split("````")[0], re.S | re.M)
-        (tmp_path / name).write_text(text)
-    [script] = commands(OWN, "python")
-    subprocess.run([sys.executable, *script], cwd=tmp_path, check=True)
-
-    doctor, *steps, serve = commands(OWN)
-    assert doctor == ["doctor"] and serve[:2] == ["serve", "--model"]
+    write_files(OWN, tmp_path, config="my.yaml")
+    *steps, serve = commands(OWN)
+    assert serve[:2] == ["serve", "--model"]
     follow(steps, tmp_path, model)
     assert len({each.policy for each in results(tmp_path / "runs" / "mine")}) == 2
 
@@ -105,3 +111,15 @@ def test_own_problems_from_a_file_to_a_served_model(tmp_path):
         reply = subprocess.check_output(["curl", "--noproxy", "127.0.0.1", address, *request])
     assert json.loads(reply)["model"].split(":")[1] == "cycle_2_final"
     assert "def pick" in json.loads(reply)["choices"][0]["message"]["content"]
+
+
+def test_own_database_from_questions_to_a_measured_model(tmp_path):
+    """It ends before the export, which export/test_real_servers.py tries in Ollama."""
+    answer = "```sql\nSELECT name FROM "
+    model = make_scripted_model(tmp_path / "tiny", answer, ["items\n```", "nothing\n```"])
+    write_files(SQL, tmp_path, config="shop.yaml")
+    validate, split, pipeline = commands(SQL.partition("## 3.")[0])
+    # Neither query is right, but one of them runs.
+    scripted = "--set=raft.partial_credit=0.15", "--set=sft.learning_rate=1e-6"
+    follow([validate, split, [*pipeline, *scripted]], tmp_path, model)
+    assert len({each.policy for each in results(tmp_path / "runs/shop/benchmark")}) == 3

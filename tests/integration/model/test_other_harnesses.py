@@ -39,7 +39,7 @@ print(json.dumps([logits, answers]))
 """
 
 
-# As docs/serve.md says: the adapter as a LoRA request.
+# As docs/export.md says: the adapter as a LoRA request.
 SERVED = """
 import json, sys
 sys.modules["haloforge"] = None

@@ -1,7 +1,7 @@
 """The configurations in jobs/configs: each fits, and what it comes to is on file.
 
 `python -m tests.unit.plan.test_gpu_configs` writes the files, what each configuration says it
-needs, and the table in docs/plan.md anew, for a reader to judge by the difference.
+needs, and the table in their README anew, for a reader to judge by the difference.
 """
 
 import re
@@ -22,7 +22,7 @@ from tests.support.fakes.machines import NAMES, told
 from tests.support.paths import FIXTURES, ROOT
 
 GOLDEN = FIXTURES / "golden" / "configs"
-PAGE = ROOT / "docs" / "plan.md"
+PAGE = ROOT / "jobs" / "configs" / "README.md"
 
 pytestmark = pytest.mark.usefixtures("sizes_once")
 
@@ -50,7 +50,7 @@ def resolved(name):
 
 
 def row(name):
-    """The configuration's line in the table of docs/plan.md."""
+    """The configuration's line in the table of the README."""
     found, settings = planned(name), settings_of(name)
     assert found.memory.engine_gpu is not None and found.memory.trainer_gpu is not None
     place, parallel = found.placement, settings.rollout.tensor_parallel

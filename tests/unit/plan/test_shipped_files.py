@@ -22,7 +22,11 @@ from tests.support.runs import jsonl
 pytestmark = pytest.mark.usefixtures("sizes_once")
 FILES = [
     path
-    for pattern in (RECIPES.glob("*.yaml"), ROOT.glob("jobs/*.yaml"), ROOT.glob("jobs/configs/*"))
+    for pattern in (
+        RECIPES.glob("*.yaml"),
+        ROOT.glob("jobs/*.yaml"),
+        ROOT.glob("jobs/configs/*.yaml"),
+    )
     for path in sorted(pattern)
     if load_settings(path).plan.gpus_per_node
 ]

@@ -21,7 +21,7 @@ from tests.support.builders.suite_rows import measured, one
 from tests.support.fakes.dataset_hub import dataset_hub
 from tests.support.paths import ROOT
 
-PAGE = ROOT / "docs" / "benchmark.md"
+PAGE = ROOT / "docs" / "suites.md"
 
 
 def test_humaneval_is_at_hand_and_of_its_version():
@@ -201,6 +201,6 @@ def test_the_page_lists_every_suite():
     text = PAGE.read_text()
     for suite in SUITES.values():
         styles = ", ".join(suite.styles)
-        row = f"| `{suite.name}` | {suite.title} | {suite.version} | {suite.licence} | {styles} |"
-        assert row in text, row
+        row = next(line for line in text.splitlines() if f"`{suite.name}`" in line)
+        assert row.endswith(f"| {suite.version} | {suite.licence} | {styles} |")
         assert suite.origin.split(",")[0].split(" ")[0] in text
