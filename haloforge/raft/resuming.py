@@ -17,6 +17,7 @@ from haloforge.runtime.staying import staying_workers
 from haloforge.runtime.update import is_trained
 from haloforge.store.layout import CycleFolder, RunFolder
 from haloforge.store.shards import sampled_by
+from haloforge.train.objectives import Grpo, find_objective
 
 
 @contextmanager
@@ -31,6 +32,7 @@ def running(run: Opened, start: Policy) -> Iterator["ActiveRun"]:
         with session.observer.phase("evaluate"):
             active.held_out.score(start, 0)
         session.report.say(run.cost())
+        _check_partial_credit(run)
         with (
             closing(active.statistics),
             staying_workers(session, run.samples_in_cycle),
@@ -103,6 +105,15 @@ class ActiveRun:
         Samples that the previous policy made ahead are no sign of that."""
         went_on = sampled_by(self._run.samples(number + 1)) == self._policies.of(number).digest
         return not went_on and number >= self._policies.newest and self.held_out.stops(number)
+
+
+def _check_partial_credit(run: Opened) -> None:
+    if run.rules.partial_credit and issubclass(find_objective(run.rules.objective), Grpo):
+        run.session.report.warn(
+            f"raft: warning: {run.rules.objective} divides by each group's standard deviation, so "
+            "raft.partial_credit counts as much as a pass if all completions of a group fail; "
+            "dr-grpo and rloo keep it small"
+        )
 
 
 def _prepare_teacher(run: Opened, start: Policy) -> None:

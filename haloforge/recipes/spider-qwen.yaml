@@ -30,7 +30,6 @@ raft:
   prefix_group_size: 4
   samples_per_prompt: 8
   temperature: 1.0
-  partial_credit: 0.15
   learning_rate: 2.0e-5
   keep_adapters: 2
 benchmark:

@@ -1,5 +1,6 @@
 # SmolLM2-135M-Instruct learns text to SQL on two cores: SFT on Spider's queries, and then on-policy
 # steps with their results as the reward. It is measured greedily on the dev set, by Spider's rule.
+# Its reward steps are not tuned, and have not been shown to help (docs/results.md).
 # Unpack Spider 1.0 (https://yale-lily.github.io/spider), and name its folder `spider`.
 #
 #   halo-forge pipeline --config recipe/spider
@@ -23,17 +24,16 @@ train:
     dropout: 0  # drawing the masks takes a third of a training step on a CPU
 sft:
   data: spider/train_spider.json
-  epochs: 0.4
+  epochs: 0.3
   learning_rate: 1.0e-3
 raft:
   prompts: spider/train_spider.json
   objective: dapo
-  cycles: 40
+  cycles: 30
   problems_per_cycle: 8
   prefix_group_size: 4
   samples_per_prompt: 8
   temperature: 0.8
-  partial_credit: 0.15  # a query that runs is better than one that names a missing column
   learning_rate: 2.0e-4
   keep_adapters: 2
 benchmark:

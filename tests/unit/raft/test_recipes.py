@@ -100,3 +100,12 @@ def test_partial_credit_ranks_wrong_completions_and_is_reported(tmp_path, credit
     selection = select(tmp_path, 1, [*problems], config, VerifySettings(), 0, DrGrpo())
     assert selection.rows == rows
     assert (selection.training_reward, selection.mean_reward) == pytest.approx((reward, 0.6))
+
+
+@pytest.mark.parametrize(
+    ("objective", "credit", "warns"),
+    [("dapo", 0.1, True), ("dapo", 0, False), ("rloo", 0.1, False)],
+)
+def test_partial_credit_warns_if_advantages_are_scaled(run, capsys, objective, credit, warns):
+    run.go(cycles=1, **REFILLED | {"objective": objective, "partial_credit": credit})
+    assert ("raft.partial_credit counts" in capsys.readouterr().err) == warns
