@@ -24,7 +24,7 @@ max_workers: 3
 file_mounts:
   ~/haloforge: .
   ~/.ray/auth_token: ~/.ray/auth_token
-rsync_exclude: [.git, .venv, __pycache__, /runs, /models, /data]
+rsync_exclude: [.git, .venv, __pycache__, /build, /runs, /models, /data]
 
 setup_commands:
   - mountpoint -q /mnt/haloforge || { echo "/mnt/haloforge is not mounted here" >&2; exit 1; }

@@ -34,6 +34,8 @@ FIRST_DEFAULTS: dict[str, Any] = {
 leaves out these values, so that runs made with them still differ from runs with the new default."""
 _FITTED = {"TrainSettings.batch_size"}
 """Where these are None the hardware decides, which is no part of an identity."""
+_FROM_BACKEND = {"GenerateSettings.timeout_s"}
+"""If these are not set, the backend decides, so their listed default is no part of an identity."""
 
 
 def identity_of(settings: BaseModel, exclude: Collection[str] = ()) -> Identity:
@@ -44,6 +46,8 @@ def identity_of(settings: BaseModel, exclude: Collection[str] = ()) -> Identity:
         value = getattr(settings, name)
         usual = field.get_default(call_default_factory=True, validated_data={})
         key = f"{type(settings).__name__}.{name}"
+        if key in _FROM_BACKEND and name not in settings.model_fields_set:
+            continue
         default = None if value is None and key in _FITTED else FIRST_DEFAULTS.get(key, usual)
         if isinstance(value, BaseModel):
             value, default = identity_of(value), {}
