@@ -4,13 +4,13 @@ import hashlib
 import re
 from collections.abc import Sequence
 from functools import partial
-from importlib.metadata import version
 from pathlib import Path
 from typing import Any
 
 import pyarrow.fs as pafs
 from pydantic import BaseModel, ValidationError
 
+from haloforge import __version__
 from haloforge.data.catalogue import entries_on_hub
 from haloforge.errors import InputError
 from haloforge.files.formats import JSON_LINES, format_of
@@ -43,7 +43,7 @@ class Sidecar(BaseModel, extra="forbid", frozen=True):
 
 def write_sidecar(path: Path, **fields: Any) -> Sidecar:
     """Writes the sidecar of the file `path`, which is read for its digest."""
-    sidecar = Sidecar(made_by=f"haloforge {version('haloforge')}", sha256=_sha256(path), **fields)
+    sidecar = Sidecar(made_by=f"haloforge {__version__}", sha256=_sha256(path), **fields)
     write_lines(sidecar_path(path), [sidecar.model_dump_json(indent=2)])
     return sidecar
 

@@ -58,7 +58,8 @@ class Teacher:
     def completions(self, problems: Sequence[Problem], cycle: int) -> list[dict[str, Any]]:
         """A right sample, with its verdict and its `shard`, for each problem that gets one. Raises
         InfraError if a server keeps failing, and what sampling raises."""
-        folder, title = self._folder(cycle), f"raft cycle {cycle}" if cycle else "raft"
+        folder = self._folder(cycle)
+        title = f"raft cycle {cycle}" if cycle else "raft"
         title += ", teacher" if self.model else ", references"
         self._judge_lost(title)
         for index in range(self._rules.teacher_samples if self.model else 0):

@@ -3,7 +3,6 @@
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict
-from importlib.metadata import version
 from pathlib import Path
 from typing import Any
 
@@ -11,6 +10,7 @@ import numpy as np
 from rich.console import Console
 from rich.table import Table
 
+from haloforge import __version__
 from haloforge.console.names import plural
 from haloforge.console.sanitize import one_line, visible
 from haloforge.data.validate.benchmarks import Benchmarks
@@ -43,7 +43,7 @@ def findings(
     faults = ((row, fault) for row, all_of_row in found.faults() for fault in all_of_row)
     wrong, problems = int(found.bad.sum()), index.benchmarks if index else []
     return {
-        "made_by": f"haloforge {version('haloforge')}",
+        "made_by": f"haloforge {__version__}",
         "files": list(files),
         "rows": len(found),
         "good": len(found) - wrong,
