@@ -9,6 +9,7 @@ output: runs/spider
 sql:
   schema_format: compact
   matched_values: 3
+  schema_linking: true
   normalize_references: true
 rollout:
   seeded: true

@@ -11,6 +11,7 @@ from haloforge.schema import Message, Problem
 from haloforge.tasks.asking import with_language_told, without_note
 from haloforge.tasks.attached import SHOWN_SCHEMA
 from haloforge.tasks.forms.own import problem_in
+from haloforge.tasks.sql.linking import Linked, linked
 from haloforge.tasks.sql.schemas import compact_schema, mentioned_values
 from haloforge.tasks.sql.settings import UNCHANGED, SqlSettings
 from haloforge.tasks.tools import is_trajectory
@@ -38,10 +39,10 @@ def formatted_conversation(
     shown = SHOWN_SCHEMA.match(question["content"])
     database = problem_in(row, place).database if names_database(row) else None
     if shown and not database:
-        if settings.shows_values:
+        if name := settings.first_that_reads_rows:
             raise InputError(
-                f"{place}: field 'database' is missing, which sql.example_values and "
-                "sql.matched_values need; train on the file of problems instead"
+                f"{place}: field 'database' is missing, which sql.{name} needs; "
+                "train on the file of problems instead"
             )
         database = shown["schema"]
     if not database:
@@ -88,11 +89,14 @@ def _prompt(prompt: str, source: Source, settings: SqlSettings) -> str:
     if settings.schema_format == "none":
         return rest
     question = without_note(rest)
-    values = mentioned_values(source, question, settings.matched_values)
+    likely = linked(source, question) if settings.schema_linking else Linked({}, [])
+    lines = [f"Question: {question}", *likely.lines()]
+    if values := mentioned_values(source, question, settings.matched_values, likely.joins):
+        lines.append(f"Values: {', '.join(values)}")
     parts = (
         rest.removeprefix(question).strip(),  # in front, all questions share the request's tokens
         f"The SQLite database has these tables:\n{compact_schema(source, settings.example_values)}",
-        f"Question: {question}" + (f"\nValues: {', '.join(values)}" if values else ""),
+        "\n".join(lines),
     )
     return "\n\n".join(filter(None, parts))
 

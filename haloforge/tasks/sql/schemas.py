@@ -4,9 +4,10 @@ import functools
 import re
 import sqlite3
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import closing, suppress
 from itertools import chain, zip_longest
+from typing import NamedTuple
 
 from haloforge.verify.sql.databases import opened
 from haloforge.verify.sql.profile import Column, profile_of, quoted
@@ -16,7 +17,13 @@ _MAX_CHARACTERS, _MAX_WORDS = 40, 8  # of a value that is shown
 _SEARCHED_ROWS, _SEARCHED_VALUES = 100_000, 10_000  # of each column
 _SHORT = 3  # so that "are" does not match a country's code, a shorter value needs its own case
 _VIEWS = "SELECT name FROM sqlite_master WHERE type = 'view' ORDER BY rowid"
-_words = re.compile(r"\w+").findall
+words_of = re.compile(r"\w+").findall
+
+
+class Value(NamedTuple):
+    table: str
+    column: str
+    text: str
 
 
 @functools.lru_cache(maxsize=1024)
@@ -28,7 +35,7 @@ def compact_schema(source: Source, example_values: int) -> str:
     def described(name: str, column: Column | None) -> str:
         notes = ["key"] if column and column.key_position else []
         if column in parents:
-            notes.append(f"= {_qualified(parents[column])}")
+            notes.append(f"= {qualified(parents[column].table, parents[column].name)}")
         elif column and not column.is_invented:
             counts = Counter(filter(_can_be_shown, column.values))
             notes += [literal(value) for value, _ in counts.most_common(example_values)]
@@ -43,19 +50,34 @@ def compact_schema(source: Source, example_values: int) -> str:
     return "\n".join(lines)
 
 
-def mentioned_values(source: Source, question: str, limit: int) -> list[str]:
+def mentioned_values(
+    source: Source, question: str, limit: int, tables: Collection[str] = ()
+) -> list[str]:
     """Conditions such as `city.name = 'New York'`. Longer values come first, and each gets one
-    column before any gets a second. Raises sqlite3.Error."""
+    column before any gets a second. A value that one of `tables` has is not shown for other tables.
+    Raises sqlite3.Error."""
     if not limit:
         return []
-    words, index = _words(question), _value_index(source)
     by_phrase = (
-        index.get(_key(words[start : start + size]), ())
-        for size in range(_MAX_WORDS, 0, -1)
-        for start in range(len(words) - size + 1)
+        [each for each in values if each.table in tables] or values
+        for _, values in values_by_phrase(source, words_of(question))
     )
     found = filter(None, chain.from_iterable(zip_longest(*by_phrase)))
-    return [*dict.fromkeys(found)][:limit]
+    conditions = (f"{qualified(each.table, each.column)} = {literal(each.text)}" for each in found)
+    return [*dict.fromkeys(conditions)][:limit]
+
+
+def values_by_phrase(source: Source, words: list[str]) -> Iterator[tuple[range, list[Value]]]:
+    """The positions of each phrase that the database holds, the longest first, with its values."""
+    index = _value_index(source)
+    for size in range(_MAX_WORDS, 0, -1):
+        for start in range(len(words) - size + 1):
+            if values := index.get(_key(words[start : start + size])):
+                yield range(start, start + size), values
+
+
+def qualified(table: str, column: str) -> str:
+    return f"{identifier(table)}.{identifier(column)}"
 
 
 @functools.lru_cache(maxsize=4096)
@@ -79,14 +101,14 @@ def literal(text: str) -> str:
 
 
 @functools.lru_cache(maxsize=256)
-def _value_index(source: Source) -> dict[str, list[str]]:
-    profile, index = profile_of(source), dict[str, list[str]]()
+def _value_index(source: Source) -> dict[str, list[Value]]:
+    profile, index = profile_of(source), dict[str, list[Value]]()
     with closing(opened(*source)) as database:
         database.text_factory = lambda text: text.decode(errors="replace")
         for column in (each for table in profile.tables.values() for each in table.values()):
-            for value in _texts(database, column):
-                condition = f"{_qualified(column)} = {literal(value)}"
-                index.setdefault(_key(_words(value)), []).append(condition)
+            for text in _texts(database, column):
+                value = Value(column.table, column.name, text)
+                index.setdefault(_key(words_of(text)), []).append(value)
     return index
 
 
@@ -115,7 +137,3 @@ def _key(words: list[str]) -> str:
 
 def _can_be_shown(value: object) -> bool:
     return isinstance(value, str) and 0 < len(value) <= _MAX_CHARACTERS and value.isprintable()
-
-
-def _qualified(column: Column) -> str:
-    return f"{identifier(column.table)}.{identifier(column.name)}"

@@ -22,15 +22,19 @@ class SqlSettings(Section):
     normalize_references: bool = False
     """Train on reference queries in one style: in lower case, with table names instead of
     aliases."""
+    schema_linking: bool = False
+    """After the question, name the columns and the joined tables that its words match. Requires
+    the compact schema."""
 
     @property
-    def shows_values(self) -> bool:
-        return bool(self.example_values or self.matched_values)
+    def first_that_reads_rows(self) -> str | None:
+        """The name of a chosen setting that needs a database's rows, and not only its schema."""
+        names = "example_values", "matched_values", "schema_linking"
+        return next((name for name in names if getattr(self, name)), None)
 
     @model_validator(mode="after")
     def _check(self) -> Self:
-        if self.shows_values and self.schema_format != "compact":
-            name = "example_values" if self.example_values else "matched_values"
+        if (name := self.first_that_reads_rows) and self.schema_format != "compact":
             raise InputError(f"sql.{name} needs sql.schema_format=compact")
         return self
 

@@ -232,3 +232,4 @@ RolloutSettings.observation_chars: 4000
 RolloutSettings.workspace_mb: 256
 RolloutSettings.episodes_per_verifier: 16
 Sampling.episodes: null
+SqlSettings.schema_linking: false

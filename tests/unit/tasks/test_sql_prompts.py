@@ -92,7 +92,7 @@ def test_strings_are_never_rewritten_and_no_text_raises(text):
     assert normalized(f"FROM {text}", SOURCE) == f"FROM {text}"
 
 
-@pytest.mark.parametrize("chosen", [(), COMPACT])
+@pytest.mark.parametrize("chosen", [(), COMPACT, (*COMPACT, "sql.schema_linking=true")])
 def test_every_stage_has_the_same_prompt(rows, chosen):
     settings = load_settings(None, {"benchmark.prompts": rows}, chosen)
     [problem], [plain] = problems_to_measure(settings).problems, read_problems(rows)

@@ -1,0 +1,110 @@
+"""Schema linking: guesses from a question's words which tables and columns its query needs.
+
+A small model's most common error is to take a column from a table that does not have it. Names and
+values are matched as text, as in IRNet (Guo et al., arXiv 1905.08205). No reference is read.
+"""
+
+import functools
+from collections import defaultdict
+from collections.abc import Collection, Iterator
+from typing import NamedTuple
+
+from haloforge.tasks.sql.mentions import Mention, mentions_in
+from haloforge.tasks.sql.schemas import identifier, qualified
+from haloforge.verify.sql.profile import Link, profile_of
+from haloforge.verify.sql.running import Source
+
+_JOIN_COST = 0.5  # the weight of mentions that another table must add
+_SHOWN_WEIGHT = 0.35  # the minimum weight of a column that is shown
+_MAX_TABLES, _BEAMS = 4, 32
+
+Joins = dict[str, Link | None]
+"""Tables in the order of a FROM clause, each with the key that joins it to an earlier one."""
+
+
+class Linked(NamedTuple):
+    joins: Joins
+    columns: list[tuple[str, str]]
+
+    def lines(self) -> Iterator[str]:
+        """The hints in a prompt. They are written as SQL, so that a model can copy them."""
+        if self.columns:
+            several = len(self.joins) > 1
+            names = (
+                qualified(t, name) if several else identifier(name) for t, name in self.columns
+            )
+            yield f"Likely columns: {', '.join(names)}"
+        if self.joins:
+            tables = (identifier(table) + _on(table, link) for table, link in self.joins.items())
+            yield f"Likely tables: {' join '.join(tables)}"
+
+
+def linked(source: Source, question: str) -> Linked:
+    """Raises sqlite3.Error."""
+    mentions = mentions_in(question, source)
+    joins = _best_joins(mentions, _neighbours(source))
+    return Linked(joins, _columns([each for each in mentions if each.table in joins]))
+
+
+def _best_joins(mentions: list[Mention], neighbours: dict[str, dict[str, Link]]) -> Joins:
+    """A beam search for the connected tables that explain the most words with the fewest joins."""
+    by_table = defaultdict[str, list[Mention]](list)
+    for mention in sorted(mentions, key=lambda each: (each.position, -each.weight)):
+        by_table[mention.table].append(mention)
+
+    def score(tables: Collection[str]) -> float:
+        best = _strongest([each for table in tables for each in by_table[table]])
+        return round(sum(each.weight for each in best) - _JOIN_COST * len(tables), 6)
+
+    level: list[Joins] = [{table: None} for table in by_table]
+    candidates = [*level]
+    for _ in range(_MAX_TABLES - 1):
+        grown = dict[frozenset[str], Joins]()
+        for joins in sorted(level, key=score, reverse=True)[:_BEAMS]:
+            for table, link in (pair for each in joins for pair in neighbours[each].items()):
+                if table not in joins:
+                    grown.setdefault(frozenset([*joins, table]), joins | {table: link})
+        level = [*grown.values()]
+        candidates += level
+    return max(candidates, key=score, default={})
+
+
+def _strongest(mentions: list[Mention]) -> list[Mention]:
+    """The best mention of each word, in the order of the question."""
+    best = dict[int, Mention]()
+    for mention in sorted(mentions, key=lambda each: (each.position, -each.weight)):
+        best.setdefault(mention.position, mention)
+    return [*best.values()]
+
+
+def _columns(mentions: list[Mention]) -> list[tuple[str, str]]:
+    """If two tables have a column, the one that the question names nearest to it is taken."""
+    named = [each for each in _strongest(mentions) if not each.column]
+
+    def distance(mention: Mention) -> float:
+        own = (each.position for each in named if each.table == mention.table)
+        return min((abs(position - mention.position) for position in own), default=float("inf"))
+
+    best = _strongest(sorted(mentions, key=distance))
+    shown = (each for each in best if each.column and each.weight >= _SHOWN_WEIGHT)
+    return [*dict.fromkeys((each.table, each.column) for each in shown)]
+
+
+@functools.lru_cache(maxsize=64)
+def _neighbours(source: Source) -> dict[str, dict[str, Link]]:
+    profile, found = profile_of(source), defaultdict[str, dict[str, Link]](dict)
+    declared = {column for link in profile.declared for column in link.columns}
+    implied = [link for link in profile.implied if link.columns[0] not in declared]
+    for link in (*profile.declared, *implied):
+        child, parent = link.columns[0].table, link.parents[0].table
+        found[child].setdefault(parent, link)
+        found[parent].setdefault(child, link)
+    return found
+
+
+def _on(table: str, link: Link | None) -> str:
+    if link is None:
+        return ""
+    pairs = (sorted(pair, key=lambda each: each.table == table) for pair in zip(*link, strict=True))
+    equal = (" = ".join(qualified(each.table, each.name) for each in pair) for pair in pairs)
+    return f" on {' and '.join(equal)}"

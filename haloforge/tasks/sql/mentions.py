@@ -1,0 +1,94 @@
+"""Finds the tables, columns and values that the words of an English question may refer to.
+
+The weights were fitted to the tables of the references in Spider's training databases.
+"""
+
+import functools
+import re
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from haloforge.tasks.sql.schemas import values_by_phrase, words_of
+from haloforge.verify.sql.profile import profile_of
+from haloforge.verify.sql.running import Source
+
+# A word that is a column's whole name, or a part of a value, has the weight 1.
+_TABLE = 1.35  # the factor for a table's name
+_PARTIAL = 0.75  # the factor for an abbreviation, or a part of a longer word
+_ADJACENT = 0.45  # added if the next or the previous word matches the same name
+_OWN = 0.3  # how much a column's word counts if it repeats the table's name
+_FILLERS = re.compile(
+    "an?|all|and|are|as|at|by|do|each|find|for|from|give|ha[ds]|have|how|in|is|list|many|more|most|"
+    "not|of|on|one|or|ref|s|show|than|that|the|their|there|to|was|what|which|who|with"
+)
+_SQL_PHRASES = re.compile(  # these ask for counting or sorting, and name no column or table
+    r"(?i)\b(number of|order(ed)? (of|by)|(ascend|descend|alphabet|lexico)\w* order)\b"
+)
+_BOUNDARY = re.compile(r"[\W_]+|(?<=[a-z])(?=[A-Z\d])|(?<=[A-Z])(?=[A-Z][a-z]{2})")
+_ENDING = re.compile(r"(?<=...)(ies|ied|ings?|e[ds]?|y)$|(?<=.[^s])s$")
+
+
+class Mention(NamedTuple):
+    """Evidence that the word at `position` needs a table. `column` is empty if the word is the
+    table's own name or one of its values."""
+
+    position: int
+    weight: float
+    table: str
+    column: str = ""
+
+
+def mentions_in(question: str, source: Source) -> list[Mention]:
+    """Raises sqlite3.Error."""
+    words = words_of(_SQL_PHRASES.sub("of", question).replace("_", " "))
+    stems = [_stem(word) for word in words]
+    found = []
+    for columns in profile_of(source).tables.values():
+        table = next(iter(columns.values())).table
+        for position, weight in _matches(stems, table):
+            found.append(Mention(position, _TABLE * weight, table))
+        for column in columns.values():
+            for position, weight in _matches(stems, column.name, table):
+                found.append(Mention(position, weight, table, column.name))
+    for positions, values in values_by_phrase(source, words):
+        for position in (each for each in positions if stems[each]):
+            found += [Mention(position, 1, value.table) for value in values]
+    return found
+
+
+def _matches(stems: list[str], name: str, table: str = "") -> Iterator[tuple[int, float]]:
+    """A word weighs more if the question also has the rest of the name, above all next to it."""
+    parts = _parts(name)
+    hits = {
+        (position, part): similarity
+        for position, stem in enumerate(stems)
+        for part in parts
+        if (similarity := _similarity(stem, part))
+    }
+    if not hits:
+        return
+    # People say "name" for `customer.customer_name`.
+    importance = {part: _OWN if part in _parts(table) else 1 for part in parts}
+    matched = {part for _, part in hits}
+    share = sum(importance[part] for part in sorted(matched)) / sum(importance.values())
+    for (position, _), similarity in hits.items():
+        adjacent = any((position + step, other) in hits for step in (-1, 1) for other in parts)
+        yield position, similarity * share + _ADJACENT * adjacent
+
+
+def _similarity(stem: str, part: str) -> float:
+    """Names abbreviate words (`cust`) and run them together (`firstname`)."""
+    if stem == part:
+        return 1
+    abbreviated = len(part) >= 3 and stem.startswith(part)
+    contained = len(stem) >= 3 and (part.startswith(stem) or part.endswith(stem))
+    return _PARTIAL if abbreviated or contained else 0
+
+
+@functools.lru_cache(maxsize=2**16)
+def _parts(name: str) -> tuple[str, ...]:
+    return tuple(filter(None, map(_stem, _BOUNDARY.split(name))))
+
+
+def _stem(word: str) -> str:
+    return "" if _FILLERS.fullmatch(word.lower()) else _ENDING.sub("", word.lower())
