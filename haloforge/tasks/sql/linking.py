@@ -18,8 +18,8 @@ _JOIN_COST = 0.5  # the weight of mentions that another table must add
 _SHOWN_WEIGHT = 0.35  # the minimum weight of a column that is shown
 _MAX_TABLES, _BEAMS = 4, 32
 
-Joins = dict[str, Link | None]
-"""Tables in the order of a FROM clause, each with the key that joins it to an earlier one."""
+Joins = dict[str, str]
+"""Tables in the order of a FROM clause, each with the ON clause that joins it, if any."""
 
 
 class Linked(NamedTuple):
@@ -35,10 +35,11 @@ class Linked(NamedTuple):
             )
             yield f"Likely columns: {', '.join(names)}"
         if self.joins:
-            tables = (identifier(table) + _on(table, link) for table, link in self.joins.items())
+            tables = (identifier(table) + on for table, on in self.joins.items())
             yield f"Likely tables: {' join '.join(tables)}"
 
 
+@functools.lru_cache(maxsize=2**14)  # a run reads its problems several times
 def linked(source: Source, question: str) -> Linked:
     """Raises sqlite3.Error."""
     mentions = mentions_in(question, source)
@@ -46,7 +47,7 @@ def linked(source: Source, question: str) -> Linked:
     return Linked(joins, _columns([each for each in mentions if each.table in joins]))
 
 
-def _best_joins(mentions: list[Mention], neighbours: dict[str, dict[str, Link]]) -> Joins:
+def _best_joins(mentions: list[Mention], neighbours: dict[str, Joins]) -> Joins:
     """A beam search for the connected tables that explain the most words with the fewest joins."""
     by_table = defaultdict[str, list[Mention]](list)
     for mention in sorted(mentions, key=lambda each: (each.position, -each.weight)):
@@ -56,14 +57,14 @@ def _best_joins(mentions: list[Mention], neighbours: dict[str, dict[str, Link]])
         best = _strongest([each for table in tables for each in by_table[table]])
         return round(sum(each.weight for each in best) - _JOIN_COST * len(tables), 6)
 
-    level: list[Joins] = [{table: None} for table in by_table]
+    level: list[Joins] = [{table: ""} for table in by_table]
     candidates = [*level]
     for _ in range(_MAX_TABLES - 1):
         grown = dict[frozenset[str], Joins]()
         for joins in sorted(level, key=score, reverse=True)[:_BEAMS]:
-            for table, link in (pair for each in joins for pair in neighbours[each].items()):
+            for table, on in (pair for each in joins for pair in neighbours[each].items()):
                 if table not in joins:
-                    grown.setdefault(frozenset([*joins, table]), joins | {table: link})
+                    grown.setdefault(frozenset([*joins, table]), joins | {table: on})
         level = [*grown.values()]
         candidates += level
     return max(candidates, key=score, default={})
@@ -90,21 +91,20 @@ def _columns(mentions: list[Mention]) -> list[tuple[str, str]]:
     return [*dict.fromkeys((each.table, each.column) for each in shown)]
 
 
-@functools.lru_cache(maxsize=64)
-def _neighbours(source: Source) -> dict[str, dict[str, Link]]:
-    profile, found = profile_of(source), defaultdict[str, dict[str, Link]](dict)
+@functools.lru_cache(maxsize=1024)
+def _neighbours(source: Source) -> dict[str, Joins]:
+    profile, found = profile_of(source), defaultdict[str, Joins](dict)
     declared = {column for link in profile.declared for column in link.columns}
     implied = [link for link in profile.implied if link.columns[0] not in declared]
     for link in (*profile.declared, *implied):
         child, parent = link.columns[0].table, link.parents[0].table
-        found[child].setdefault(parent, link)
-        found[parent].setdefault(child, link)
+        found[child].setdefault(parent, _on(parent, link))
+        found[parent].setdefault(child, _on(child, link))
     return found
 
 
-def _on(table: str, link: Link | None) -> str:
-    if link is None:
-        return ""
+def _on(table: str, link: Link) -> str:
+    """The column of the joined `table` stands on the right, as in most queries."""
     pairs = (sorted(pair, key=lambda each: each.table == table) for pair in zip(*link, strict=True))
     equal = (" = ".join(qualified(each.table, each.name) for each in pair) for pair in pairs)
     return f" on {' and '.join(equal)}"

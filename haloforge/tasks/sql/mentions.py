@@ -43,17 +43,22 @@ def mentions_in(question: str, source: Source) -> list[Mention]:
     words = words_of(_SQL_PHRASES.sub("of", question).replace("_", " "))
     stems = [_stem(word) for word in words]
     found = []
-    for columns in profile_of(source).tables.values():
-        table = next(iter(columns.values())).table
+    for table, columns in _names(source).items():
         for position, weight in _matches(stems, table):
             found.append(Mention(position, _TABLE * weight, table))
-        for column in columns.values():
-            for position, weight in _matches(stems, column.name, table):
-                found.append(Mention(position, weight, table, column.name))
+        for column in columns:
+            for position, weight in _matches(stems, column, table):
+                found.append(Mention(position, weight, table, column))
     for positions, values in values_by_phrase(source, words):
         for position in (each for each in positions if stems[each]):
             found += [Mention(position, 1, value.table) for value in values]
     return found
+
+
+@functools.lru_cache(maxsize=1024)  # profiles hold rows, so far fewer of them are cached
+def _names(source: Source) -> dict[str, list[str]]:
+    tables = ([*columns.values()] for columns in profile_of(source).tables.values())
+    return {columns[0].table: [column.name for column in columns] for columns in tables}
 
 
 def _matches(stems: list[str], name: str, table: str = "") -> Iterator[tuple[int, float]]:

@@ -17,7 +17,8 @@ from haloforge.verify.sql.running import Source
 SCRIPT = """CREATE TABLE Cities (Id INTEGER PRIMARY KEY, Name TEXT, Pop INT);
 CREATE TABLE Customer (Id INTEGER PRIMARY KEY, FirstName TEXT, last_name TEXT,
     Home REFERENCES Cities, Friend REFERENCES Customer);
-CREATE TABLE "Order" (Day, Serial, Buyer REFERENCES Customer, "Unit Price", PRIMARY KEY (Day, Serial));
+CREATE TABLE "Order" (Day, Serial, Buyer REFERENCES Customer, "Unit Price",
+    PRIMARY KEY (Day, Serial));
 CREATE TABLE Refund (Reason, D, N, FOREIGN KEY (D, N) REFERENCES "Order");
 CREATE TABLE Review (customer_id INT, Stars INT);
 CREATE TABLE Weather (Rain REAL);
@@ -50,7 +51,8 @@ def test_the_fewest_joined_tables_explain_the_question(question, tables, columns
 def test_a_key_of_several_columns_is_joined_on_all_of_them():
     assert [*linked(SOURCE, "The reason and the unit price").lines()] == [
         'Likely columns: refund.reason, "order"."unit price"',
-        'Likely tables: "order" join refund on "order".day = refund.d and "order".serial = refund.n',
+        'Likely tables: "order" join refund '
+        'on "order".day = refund.d and "order".serial = refund.n',
     ]
 
 
