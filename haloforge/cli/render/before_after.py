@@ -4,7 +4,7 @@ import textwrap
 from collections.abc import Sequence
 from pathlib import Path
 
-from haloforge.console.sanitize import clipped, telling_line, visible
+from haloforge.console.sanitize import telling_line, visible
 from haloforge.schema import UNSCORED, Problem
 from haloforge.store.judged import is_solved
 from haloforge.store.problems_table import asked
@@ -59,5 +59,8 @@ def _passed(row: Judged) -> bool:
 
 
 def _indented(text: str) -> str:
-    shown, more = clipped(visible(text).strip(), _MOST)
-    return textwrap.indent(shown + (" ..." if more else ""), "    ")
+    """A long text loses its middle, since a prompt's question often follows a schema or files."""
+    shown = visible(text).strip()
+    if len(shown) > _MOST:
+        shown = f"{shown[: _MOST // 2]}\n...\n{shown[-_MOST // 2 :]}"
+    return textwrap.indent(shown, "    ")

@@ -1,6 +1,6 @@
 """Finds the tables, columns and values that the words of an English question may refer to.
 
-The weights were fitted to the tables of the references in Spider's training databases.
+The weights were chosen on Spider's training databases.
 """
 
 import functools
@@ -87,7 +87,7 @@ def _similarity(stem: str, part: str) -> float:
         return 1
     abbreviated = len(part) >= 3 and stem.startswith(part)
     contained = len(stem) >= 3 and (part.startswith(stem) or part.endswith(stem))
-    return _PARTIAL if abbreviated or contained else 0
+    return _PARTIAL if (abbreviated or contained) and not stem.isdigit() else 0
 
 
 @functools.lru_cache(maxsize=2**16)

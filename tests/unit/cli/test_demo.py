@@ -72,3 +72,5 @@ def test_a_problem_before_and_after_shows_a_program_that_failed_and_one_that_pas
     assert "before: wrong answer" in before or "before: compile error" in before
     assert "print('before 1␛[2J')" in before and "print('after 1␛[2J')" in after
     assert told("before") is None
+    asked[1] = asked[1].model_copy(update={"prompt": "a table\n" * 900 + "The question?"})
+    assert "The question?" in told("after") and len(told("after")) < 3000

@@ -78,3 +78,8 @@ def test_the_hints_of_any_question_form_a_query_that_runs(words):
 def test_linking_needs_the_compact_schema():
     with pytest.raises(InputError, match=r"schema_linking needs sql\.schema_format=compact"):
         load_settings(None, {}, ["sql.schema_linking=true"])
+
+
+def test_a_number_matches_only_as_a_whole():
+    source = Source(":memory:", "CREATE TABLE t (sales_2020, sales_2021)")
+    assert linked(source, "Is 2021 above 202?").columns == [("t", "sales_2021")]
