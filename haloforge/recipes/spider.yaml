@@ -1,10 +1,10 @@
-# SmolLM2-135M-Instruct learns text to SQL on two cores: SFT on Spider's queries, and then on-policy
+# SmolLM2-360M-Instruct learns text to SQL on two cores: SFT on Spider's queries, and then on-policy
 # steps with their results as the reward. It is measured greedily on the dev set, by Spider's rule.
 # Its reward steps are not tuned, and have not been shown to help (docs/results.md).
 # Unpack Spider 1.0 (https://yale-lily.github.io/spider), and name its folder `spider`.
 #
 #   halo-forge pipeline --config recipe/spider
-model: smollm2-135m
+model: HuggingFaceTB/SmolLM2-360M-Instruct
 output: runs/spider
 sql:
   schema_format: compact
@@ -13,9 +13,9 @@ sql:
   normalize_references: true
 rollout:
   seeded: true
-  max_tokens: 160
+  max_tokens: 96  # a step waits for its longest sample
   max_model_len: 3072
-  kv_cache_gb: 2
+  kv_cache_gb: 3
 train:
   max_length: 3072
   batch_size: 8
@@ -25,19 +25,20 @@ train:
     dropout: 0  # drawing the masks takes a third of a training step on a CPU
 sft:
   data: spider/train_spider.json
-  epochs: 0.3
+  epochs: 0.075
   learning_rate: 1.0e-3
 raft:
   prompts: spider/train_spider.json
   objective: dapo
-  cycles: 30
-  problems_per_cycle: 8
-  prefix_group_size: 4
-  samples_per_prompt: 8
-  temperature: 0.8
+  cycles: 24
+  problems_per_cycle: 16
+  prefix_group_size: 8
+  samples_per_prompt: 4
+  temperature: 0.9
   learning_rate: 2.0e-4
   keep_adapters: 2
 benchmark:
   prompts: spider/dev.json
   samples: 1
+  max_tokens: 160
   raw: false
