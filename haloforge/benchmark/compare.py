@@ -82,7 +82,10 @@ def compare(results: Mapping[str, Result]) -> Comparison:
         pairs[name] = _pair(result, first, f"{name} and {reference}")
         if result.problems_digest != first.problems_digest:
             warnings.append(
-                f"{name}: other problems than {reference} ({result.problems}, not "
+                f"{name}: its problems have the same ids as those of {reference}, but other "
+                "prompts or tests"
+                if result.groups.keys() == first.groups.keys()
+                else f"{name}: other problems than {reference} ({result.problems}, not "
                 f"{first.problems}): compared on the {pairs[name].problems} whose ids are in both"
             )
         own, expected = _conditions(result), _conditions(first)

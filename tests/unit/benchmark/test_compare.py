@@ -49,6 +49,14 @@ def test_wins_losses_and_ties_are_counted_by_problem():
     assert pair.differences["pass@1"].low < 0 < pair.differences["pass@1"].high
 
 
+def test_the_same_problems_with_other_prompts_are_named():
+    first = passing([1, 1, 1], 2)
+    second = first.model_copy(update={"problems_digest": "another"})
+    assert compare({"a": first, "b": second}).warnings == [
+        "b: its problems have the same ids as those of a, but other prompts or tests"
+    ]
+
+
 def test_other_problems_are_compared_on_those_in_common():
     first, second = passing([1, 1, 1], 2), only(passing([2, 0, 0], 2), "p0")
     found = compare({"a": first, "b": second})
