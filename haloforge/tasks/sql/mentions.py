@@ -40,7 +40,7 @@ class Mention(NamedTuple):
 
 def mentions_in(question: str, source: Source) -> list[Mention]:
     """Raises sqlite3.Error."""
-    words = words_of(_SQL_PHRASES.sub("of", question).replace("_", " "))
+    words = words_of(_SQL_PHRASES.sub("of", question))
     stems = [_stem(word) for word in words]
     found = []
     for table, columns in _names(source).items():

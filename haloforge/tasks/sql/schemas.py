@@ -17,7 +17,7 @@ _MAX_CHARACTERS, _MAX_WORDS = 40, 8  # of a value that is shown
 _SEARCHED_ROWS, _SEARCHED_VALUES = 100_000, 10_000  # of each column
 _SHORT = 3  # so that "are" does not match a country's code, a shorter value needs its own case
 _VIEWS = "SELECT name FROM sqlite_master WHERE type = 'view' ORDER BY rowid"
-words_of = re.compile(r"\w+").findall
+words_of = re.compile(r"[^\W_]+").findall
 
 
 class Value(NamedTuple):

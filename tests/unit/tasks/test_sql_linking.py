@@ -83,3 +83,9 @@ def test_linking_needs_the_compact_schema():
 def test_a_number_matches_only_as_a_whole():
     source = Source(":memory:", "CREATE TABLE t (sales_2020, sales_2021)")
     assert linked(source, "Is 2021 above 202?").columns == [("t", "sales_2021")]
+
+
+@pytest.mark.parametrize("question", ["Which are past_due?", "Which are past due?"])
+def test_a_value_with_an_underscore_finds_its_table(question):
+    source = Source(":memory:", "CREATE TABLE t (state); INSERT INTO t VALUES ('past_due')")
+    assert [*linked(source, question).joins] == ["t"]
