@@ -174,7 +174,7 @@ ROWS: dict[str, tuple[Panel, ...]] = {
             kind="heatmap",
         ),
         Panel(
-            "Mean reward",
+            "Mean graded reward",
             "Of all samples so far of each cycle. Flat or falling over cycles: nothing is learned; "
             "look at the held-out scores and at the signs of a collapse.",
             (

@@ -37,19 +37,22 @@ def cycles_table(records: Sequence[Mapping[str, Any]]) -> str:
     tested = any(r["selection"]["outcomes"].get(each) for r in records for each in _TESTED)
     every = -(-len(records) // _MAX_CYCLES)
     shown = [r for r in records if r["cycle"] % every == 0 or r in (records[0], records[-1])]
-    rows = [_row(record, tested, measure is not None) for record in shown]
+    # Cycles of earlier versions have only the graded reward, and a column must not mix the two.
+    is_recorded = all("training_reward" in record["selection"] for record in records)
+    reward_key = "training_reward" if is_recorded else "mean_reward"
+    rows = [_row(record, tested, measure is not None, reward_key) for record in shown]
     lines = columns([[*head, "seconds"], *rows])
     if len(shown) < len(records):
         lines.append(f"{len(shown)} of {len(records):,} cycles are shown; {STATISTICS} has all")
     return "\n".join([*lines, *(line for record in records for line in _remarks(record))])
 
 
-def _row(record: Mapping[str, Any], tested: bool, scored: bool) -> list[str]:
+def _row(record: Mapping[str, Any], tested: bool, scored: bool, reward_key: str) -> list[str]:
     selection, training = record["selection"], record["training"]
     outcomes = selection["outcomes"]
     judged = num_scored(outcomes)
     compiled = judged - sum(outcomes.get(each, 0) for each in _NO_PROGRAM)
-    reward, trivial = selection.get("mean_reward"), selection.get("health", {}).get("trivial")
+    reward, trivial = selection.get(reward_key), selection.get("health", {}).get("trivial")
     row = [
         str(record["cycle"]),
         f"{selection['samples']:,}",
@@ -105,7 +108,9 @@ def training_table(folder: Path) -> str:
 
 def _losses(training: Mapping[str, Any]) -> str:
     first, last = training["loss_first"], training["loss_last"]
-    return _NONE if first is None or last is None else f"{first:.3f} -> {last:.3f}"
+    if first is None or last is None:
+        return _NONE
+    return f"{last:.3f}" if training.get("steps") == 1 else f"{first:.3f} -> {last:.3f}"
 
 
 def _share(number: int, whole: int) -> str:

@@ -92,6 +92,21 @@ def test_a_cycle_in_which_nothing_was_judged():
     assert [cell.strip() for cell in row][2:5] == ["-", "-", "-"]
 
 
+def test_the_reward_is_the_one_trained_on_if_every_cycle_recorded_it():
+    def rewards(*records):
+        return [row[5].strip() for row in cells(cycles_table(records))[2:4]]
+
+    selection = {**record(1)["selection"], "training_reward": 0.25}
+    first, second = record(1, selection=selection), record(2, selection=selection)
+    assert rewards(first, second) == ["0.250", "0.250"]
+    assert rewards(record(1), second) == ["0.412", "0.412"]
+
+
+def test_a_single_step_has_a_single_loss():
+    training = {**TRAINED, "steps": 1, "loss_first": 0.4}
+    assert cells(cycles_table([record(1, training=training)]))[2][7].strip() == "0.400"
+
+
 def test_the_table_of_a_training(tmp_path):
     def told(**changed):
         fields = {"base": "b", "base_public_id": "b", "base_digest": "b", "chat_template": ""}
