@@ -1,14 +1,16 @@
-"""Tells the user what was not read of a file: columns that are ignored, rows that are left out."""
+"""Reports on the reading of a file: its progress, ignored columns, and rows that are left out."""
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from functools import lru_cache
+from typing import TypeVar
 
 from haloforge.console.names import plural
-from haloforge.console.progress import Report
+from haloforge.console.progress import Report, Stage
 from haloforge.errors import InputError
 
 _NAMED = 12
+_T = TypeVar("_T")
 
 
 class Notes:
@@ -37,6 +39,14 @@ class Notes:
             say_once(ignored_line(self._source, self.ignored))
         if lost := self._counts.total():
             say_once(f"{self._source}: left out {lost} of {plural(kept + lost, 'row')}: {reasons}")
+
+
+def with_progress(rows: Iterable[_T], source: str, total: int | None = None) -> Iterator[_T]:
+    """Yields `rows`, and prints their count at intervals. A quick reading prints nothing."""
+    stage = Stage(f"reading {source}", total, "rows", tell=Report().point_to)
+    for row in rows:
+        yield row
+        stage.advance()
 
 
 def ignored_line(source: str, columns: Iterable[str]) -> str:

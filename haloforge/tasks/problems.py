@@ -23,7 +23,7 @@ from haloforge.tasks.bundled import STARTER as STARTER
 from haloforge.tasks.bundled import bundled_rows
 from haloforge.tasks.columns import may_hold_tests as may_hold_tests
 from haloforge.tasks.forms.own import problem_in
-from haloforge.tasks.notes import Notes
+from haloforge.tasks.notes import Notes, with_progress
 from haloforge.tasks.parsing import as_name as as_name
 from haloforge.tasks.parsing import is_answered as is_answered
 from haloforge.tasks.parsing import own_problem
@@ -88,7 +88,7 @@ def _read(source: str, language: str | None, stamp: tuple[int, int] | None) -> t
     notes = Notes(source)
     by_prompt: dict[tuple[str, str | None], Problem] = {}
     ids: dict[str, set[str | None]] = {}
-    for place, row in read_objects(local_path(source)):
+    for place, row in with_progress(read_objects(local_path(source)), source):
         problem = problem_in(row, place, notes.ignored)
         if not (problem.prefix or Task(problem).prompt.text.strip()):
             notes.leave_out(place, "its prompt is empty")

@@ -19,7 +19,7 @@ from haloforge.tasks.asking import without_note
 from haloforge.tasks.conversations import without_beside
 from haloforge.tasks.forms.adapter import LeftOut
 from haloforge.tasks.forms.own import conversation_in
-from haloforge.tasks.notes import Notes
+from haloforge.tasks.notes import Notes, with_progress
 from haloforge.tasks.problems import (
     BUNDLED,
     DEFAULT_LANGUAGE,
@@ -84,7 +84,7 @@ def read_sft(
 
     if len(stored) and names_database(stored[0]):  # a run reads each row several times
         read = lru_cache(_CACHED_ROWS)(read)
-    for index in range(len(stored)):
+    for index in with_progress(range(len(stored)), source, len(stored)):
         if isinstance(found := read(index), LeftOut):
             notes.leave_out(stored.place(index), found.reason)
         else:
