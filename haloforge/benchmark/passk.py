@@ -35,6 +35,8 @@ def pass_at_k(num_samples: int, num_right: int, k: int) -> float:
         raise ValueError(f"{num_right} right of {num_samples} samples")
     if num_samples - num_right < k:
         return 1.0
+    if num_right == 0:  # the formula would give -0.0
+        return 0.0
     below = np.arange(num_samples - num_right + 1, num_samples + 1)
     return float(-np.expm1(np.log1p(-k / below).sum()))
 

@@ -29,6 +29,10 @@ def test_pass_at_k_is_exact_for_every_small_case():
                 assert abs(pass_at_k(n, c, k) - exact) <= 1e-13 * exact, (n, c, k)
 
 
+def test_an_unsolved_problem_is_not_written_as_negative_zero():
+    assert str(pass_at_k(4, 0, 1)) == "0.0"
+
+
 def test_k_above_n_is_refused():
     with pytest.raises(ValueError, match="k=5"):
         pass_at_k(4, 2, 5)
