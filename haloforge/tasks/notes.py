@@ -41,9 +41,9 @@ class Notes:
             say_once(f"{self._source}: left out {lost} of {plural(kept + lost, 'row')}: {reasons}")
 
 
-def with_progress(rows: Iterable[_T], source: str, total: int | None = None) -> Iterator[_T]:
-    """Yields `rows`, and prints their count at intervals. A quick reading prints nothing."""
-    stage = Stage(f"reading {source}", total, "rows", tell=Report().point_to)
+def with_progress(rows: Iterable[_T], name: str, total: int | None = None) -> Iterator[_T]:
+    """Yields `rows`, and prints their count at intervals. Quick work prints nothing."""
+    stage = Stage(name, total, "rows", tell=Report().point_to)
     for row in rows:
         yield row
         stage.advance()

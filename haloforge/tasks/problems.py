@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple, Protocol, TypeVar
 from haloforge.errors import InputError
 from haloforge.files.formats import format_of
 from haloforge.files.specs import read_text
+from haloforge.files.stored import FileVersion
 from haloforge.files.streams import read_objects
 from haloforge.languages import LANGUAGES as LANGUAGES
 from haloforge.schema import Problem, digest, digest_of
@@ -73,14 +74,13 @@ def read_problems(
     """
     if language is not None and language not in LANGUAGES:
         raise InputError(f"unknown language '{language}'; known: {', '.join(LANGUAGES)}")
-    stat = Path(source).stat() if Path(source).is_file() else None
-    stamp = (stat.st_size, stat.st_mtime_ns) if stat else None  # changes when the file does
-    problems = _of_difficulty(list(_read(source, language, stamp)), difficulty, source)
+    version = FileVersion.of(Path(source)) if Path(source).is_file() else None
+    problems = _of_difficulty(list(_read(source, language, version)), difficulty, source)
     return pinned(fixed_subset(problems, limit, lambda problem: problem.problem_id))
 
 
 @lru_cache(maxsize=4)  # the checks before a run read the same sources as its stages
-def _read(source: str, language: str | None, stamp: tuple[int, int] | None) -> tuple[Problem, ...]:
+def _read(source: str, language: str | None, version: FileVersion | None) -> tuple[Problem, ...]:
     name, _, split = source.partition("/")
     if name in BUNDLED and not Path(source).exists():
         bundled = bundled_problems(name, split or "train")
@@ -88,7 +88,7 @@ def _read(source: str, language: str | None, stamp: tuple[int, int] | None) -> t
     notes = Notes(source)
     by_prompt: dict[tuple[str, str | None], Problem] = {}
     ids: dict[str, set[str | None]] = {}
-    for place, row in with_progress(read_objects(local_path(source)), source):
+    for place, row in with_progress(read_objects(local_path(source)), f"reading {source}"):
         problem = problem_in(row, place, notes.ignored)
         if not (problem.prefix or Task(problem).prompt.text.strip()):
             notes.leave_out(place, "its prompt is empty")

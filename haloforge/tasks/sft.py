@@ -8,7 +8,7 @@ from typing import cast
 
 from haloforge.errors import InputError
 from haloforge.files.jsonl import View
-from haloforge.files.stored import rows_in
+from haloforge.files.stored import FileVersion, rows_in
 from haloforge.schema import Message, asked_turns, digest
 from haloforge.store.storage import local_path
 from haloforge.tasks.answered import NoAnswerError as NoAnswerError
@@ -63,7 +63,33 @@ def read_sft(
         solved = [problem for problem in problems if language in problem.reference]
         subset = fixed_subset(solved, limit, lambda problem: problem.problem_id)
         return [asked_turns(row, None, system) for row in reference_conversations(subset, language)]
-    stored, notes, kept = rows_in(local_path(source)), Notes(source), array("q")
+    rows = _conversations(
+        source,
+        FileVersion.of(local_path(source)),
+        language=language,
+        beside=beside,
+        keep_empty=keep_empty,
+        format_3=format_3,
+        sql=sql,
+    )
+    if limit is not None:
+        return [asked_turns(row, None, system) for row in fixed_subset(rows, limit, str)]
+    return View(rows, lambda index: asked_turns(rows[index], None, system))
+
+
+@lru_cache(maxsize=2)  # the checks before a run read the same two files as its SFT stage
+def _conversations(
+    source: str,
+    file: FileVersion,
+    *,
+    language: str | None,
+    beside: bool,
+    keep_empty: bool,
+    format_3: bool,
+    sql: SqlSettings,
+) -> Sequence[list[Message]]:
+    """Checks every row of the file, and returns a lazy view of the usable ones."""
+    stored, notes, kept = rows_in(file.path), Notes(source), array("q")
 
     def read(index: int) -> list[Message] | LeftOut:
         row, place = stored[index], stored.place(index)
@@ -84,16 +110,13 @@ def read_sft(
 
     if len(stored) and names_database(stored[0]):  # a run reads each row several times
         read = lru_cache(_CACHED_ROWS)(read)
-    for index in with_progress(range(len(stored)), source, len(stored)):
+    for index in with_progress(range(len(stored)), f"reading {source}", len(stored)):
         if isinstance(found := read(index), LeftOut):
             notes.leave_out(stored.place(index), found.reason)
         else:
             kept.append(index)
     notes.tell(len(kept))
-    rows = View(kept, lambda index: cast(list[Message], read(kept[index])))
-    if limit is not None:
-        return [asked_turns(row, None, system) for row in fixed_subset(rows, limit, str)]
-    return View(rows, lambda index: asked_turns(rows[index], None, system))
+    return View(kept, lambda index: cast(list[Message], read(kept[index])))
 
 
 def to_chatml(messages: Iterable[Message]) -> str:

@@ -2,7 +2,7 @@
 
 import re
 import sqlite3
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any
 
@@ -11,6 +11,7 @@ from haloforge.schema import Message, Problem
 from haloforge.tasks.asking import with_language_told, without_note
 from haloforge.tasks.attached import SHOWN_SCHEMA
 from haloforge.tasks.forms.own import problem_in
+from haloforge.tasks.notes import with_progress
 from haloforge.tasks.sql.linking import Linked, linked
 from haloforge.tasks.sql.schemas import compact_schema, mentioned_values
 from haloforge.tasks.sql.settings import UNCHANGED, SqlSettings
@@ -22,11 +23,12 @@ from haloforge.verify.sql.running import Source
 _ONE_BLOCK = re.compile(r"\s*```sql\n((?:(?!```).)*)```\s*", re.S)
 
 
-def formatted_problems(problems: Iterable[Problem], settings: SqlSettings) -> list[Problem]:
+def formatted_problems(problems: Sequence[Problem], settings: SqlSettings) -> list[Problem]:
     """Raises InputError for a database that cannot be read."""
     if settings == UNCHANGED:
         return list(problems)
-    return [_problem(each, settings) if each.database else each for each in problems]
+    counted = with_progress(problems, "writing SQL prompts", len(problems))
+    return [_problem(each, settings) if each.database else each for each in counted]
 
 
 def formatted_conversation(

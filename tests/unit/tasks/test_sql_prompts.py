@@ -120,3 +120,9 @@ def test_other_prompts_than_in_training_are_named(rows, tmp_path):
     policy, problems = SimpleNamespace(folder=tmp_path), read_problems(rows)
     assert not other_sql_prompts(policy, problems, sql)
     assert other_sql_prompts(policy, problems, UNCHANGED).endswith("sql.schema_format=compact")
+
+
+def test_slow_formatting_shows_progress(rows, monkeypatch, capsys):
+    monkeypatch.setattr("haloforge.console.stages._PLAIN_SECONDS", 0)
+    read_source(rows, load_settings(None, {}, COMPACT))
+    assert "writing SQL prompts: 1/1 rows" in capsys.readouterr().err
