@@ -157,6 +157,7 @@ class _Worker:
         """Runs the remaining steps, then sends the best weights by validation. Returns False if the
         driver has ended the run before that."""
         settings, position = self._settings, self._resume()
+        saved_at = time.monotonic()
         while position.step < self._plan.num_steps:
             if settings.patience and position.worse >= settings.patience:
                 break
@@ -168,8 +169,9 @@ class _Worker:
             if eval_loss is not None:
                 position = position.after(position.step, eval_loss)
             self._report(replace(metrics, eval_loss=eval_loss))
-            if position.step % settings.save_steps == 0 or position.best_step == position.step:
+            if self._is_checkpoint_due(position, saved_at):
                 self._save(position)
+                saved_at = time.monotonic()
         self._is_ended()
         best = position.best_step
         if best is not None and best != position.step:
@@ -306,6 +308,16 @@ class _Worker:
             state = checkpoint.tensors if checkpoint else {}
             write_state(self._engine, state, self._steps_before + shared[0].step)
         return shared[0]
+
+    def _is_checkpoint_due(self, position: Position, saved_at: float) -> bool:
+        settings, step = self._settings, position.step
+        if step % settings.save_steps == 0 or step == position.best_step:
+            return True
+        # A checkpoint of all weights can itself take minutes, so only adapters are saved by time.
+        if not (settings.use_lora and settings.save_minutes) or step == self._plan.num_steps:
+            return False
+        is_late = time.monotonic() - saved_at >= 60 * settings.save_minutes
+        return self._sum(float(is_late))[0] > 0  # the ranks' timers differ, but all must save
 
     def _save(self, position: Position) -> None:
         from haloforge.train.state import read_state

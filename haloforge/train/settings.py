@@ -28,6 +28,7 @@ NOT_LEARNED = {
     "deepspeed",
     "zero_stage",
     "save_steps",
+    "save_minutes",
     "save_total_limit",
     "checkpoints",
     "max_restarts",
@@ -134,6 +135,8 @@ class TrainSettings(Section):
     """Shuffle groups of this many examples that share a prefix, such as a database schema, instead
     of single examples. A step then computes the prefix once per group. Short cycles use
     `raft.prefix_group_size` instead."""
+    save_minutes: float | None = Field(5, gt=0, allow_inf_nan=False)
+    """With LoRA, also save a checkpoint after this many minutes without one. Null disables this."""
 
     def of_stage(self, epochs: float | None, learning_rate: float | None) -> "TrainSettings":
         """These settings with a stage's own values where given. Raises InputError where those

@@ -137,6 +137,18 @@ def test_it_goes_on_with_other_workers_and_other_stages(local_ray, tiny_model, t
     assert_same(weights(result.path), weights(expected / "trained"), ROUNDING * exact.learning_rate)
 
 
+@pytest.mark.parametrize(("use_lora", "saved"), [(True, [4, 5]), (False, [])])
+def test_slow_steps_of_an_adapter_are_saved_by_time(
+    local_ray, tiny_model, tmp_path, use_lora, saved
+):
+    """With ZeRO 3, a checkpoint needs both workers."""
+    chosen = {"epochs": 1, "save_steps": 100, "save_minutes": 1e-9, "zero_stage": 3}
+    settings = SETTINGS.model_copy(update={**chosen, "use_lora": use_lora})
+    assert run(tiny_model, tmp_path, settings, workers=2).steps == 6
+    found = (tmp_path / "checkpoints").rglob("step_*")
+    assert sorted(int(path.name.removeprefix("step_")) for path in found) == saved
+
+
 def test_validation_stops_early_and_the_best_weights_are_kept(local_ray, tiny_model, tmp_path):
     """Its checkpoints are in a place of one's own."""
     held_out = [

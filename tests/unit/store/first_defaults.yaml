@@ -233,3 +233,4 @@ RolloutSettings.workspace_mb: 256
 RolloutSettings.episodes_per_verifier: 16
 Sampling.episodes: null
 SqlSettings.schema_linking: false
+TrainSettings.save_minutes: 5
