@@ -23,7 +23,7 @@ class FileVersion(NamedTuple):
         if not path.is_file():  # a folder or a pipe can change unnoticed, so its key is unique
             return cls(path, object())
         status = path.stat()
-        return cls(path, (path.absolute(), status.st_ino, status.st_size, status.st_ctime_ns))
+        return cls(path, (path.absolute(), status.st_size, status.st_mtime_ns, status.st_ctime_ns))
 
 
 class Spooled(LazyRows[dict[str, Any]]):
