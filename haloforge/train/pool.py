@@ -20,7 +20,7 @@ from haloforge.errors import HaloforgeError, InfraError, ResourceError, first_li
 from haloforge.model.architecture import causal_config, config_in
 from haloforge.ray_internals import PlacementGroupCleanerCallback
 from haloforge.store.layout import OPTIMIZER
-from haloforge.train.controller import NoRestartAfterEnd, run_worker
+from haloforge.train.controller import AbortWithoutProgress, NoRestartAfterEnd, run_worker
 from haloforge.train.jobs import MomentsJob, TrainJob
 from haloforge.train.loop import PATIENCE_S
 from haloforge.train.model import ModelSize, model_size
@@ -196,7 +196,7 @@ class _Run:
             ),
             run_config=RunConfig(
                 name="train",
-                callbacks=[NoRestartAfterEnd(self._progress)],
+                callbacks=[NoRestartAfterEnd(self._progress), AbortWithoutProgress(self._progress)],
                 storage_path=self._storage.name,
                 failure_config=FailureConfig(
                     max_failures=max_restarts,
@@ -245,6 +245,9 @@ class _Run:
             self._progress.end.remote()
         self._thread.join(_STOP_S)
         ray.kill(self._progress)
+        # This aborts a step that takes longer. If the thread were still waiting when Ray shuts
+        # down, Ray would end the process without a message or any cleanup.
+        self._thread.join(_STOP_S)
         self._storage.cleanup()
 
 

@@ -36,6 +36,7 @@ class Progress:
         self._jobs = self._starts = 0
         self._open_job: list[Any] = []
         self._for_workers, self._for_driver = asyncio.Event(), asyncio.Event()
+        self._never = asyncio.Event()
 
     def open(self, job: list[Any], folder: Path) -> None:
         """Gives the workers a job, whose files go to `folder`. `job` holds an object ref, so that
@@ -104,6 +105,10 @@ class Progress:
         """Stop the workers at their next step."""
         self._over = True
         self._for_workers.set()
+
+    async def wait_forever(self) -> None:
+        """Never returns, so the call fails when this actor dies."""
+        await self._never.wait()
 
     def is_over(self) -> bool:
         return self._over

@@ -1,5 +1,7 @@
 """Workers that stay end with the weights of one training, also if they die in between."""
 
+import threading
+
 import psutil
 import pytest
 
@@ -10,7 +12,7 @@ from haloforge.train.pool import TrainerPool
 from haloforge.train.record import Record
 from haloforge.train.settings import LoraSettings, TrainSettings
 from haloforge.train.trainer import train
-from tests.support.processes import family, living, names
+from tests.support.processes import family, living, names, wait_until
 from tests.support.trained import assert_same, losses, wait_for_free_cpus, weights
 
 pytestmark = [pytest.mark.ray, pytest.mark.usefixtures("local_ray")]
@@ -74,6 +76,22 @@ def test_a_job_from_another_start_does_not_continue_from_memory(tiny_model, tmp_
         for name in ("first", "again")
     )
     assert_same(weights(again.path), weights(first.path), 1e-9)
+
+
+def test_a_stop_does_not_leave_a_long_step_running(tiny_model, tmp_path):
+    def freeze_and_stop(metrics):
+        (worker,) = workers()
+        psutil.Process(worker).suspend()
+        raise KeyboardInterrupt
+
+    settings, *resources = how(dtype="fp32")
+    settings = settings.model_copy(update={"epochs": 1000})
+    assert wait_until(lambda: not workers(), 30)
+    with pytest.raises(KeyboardInterrupt):
+        train(group(0), tiny_model, None, tmp_path, settings, *resources, on_step=freeze_and_stop)
+    assert "ray-train" not in [thread.name for thread in threading.enumerate()]
+    wait_for_free_cpus()
+    assert wait_until(lambda: not workers(), 30)
 
 
 def test_without_moments_the_same_workers_have_a_new_optimizer(tiny_model, tmp_path):
