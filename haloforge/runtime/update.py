@@ -9,6 +9,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from haloforge.console.stages import Stage
 from haloforge.errors import InputError, TrainerMemoryError
 from haloforge.files.jsonl import View
 from haloforge.model.adapter import AdapterInfo, finish_training, recorded_versions
@@ -156,6 +157,7 @@ class _Training:
     title: str
     start: Callable[..., TrainResult]
     _observed: int = 0
+    _last_step: StepMetrics | None = None
     _nodes_checked_at: float = 0.0
 
     def run(self, asked: TrainSettings) -> tuple[TrainResult, int]:
@@ -178,24 +180,24 @@ class _Training:
             trained = f"{size.trained:,} of {size.parameters:,} parameters"
             session.report.say(f"{self.title}: trains {trained} ({size.adapted})")
         session.observer.trainers(workers)
+        self._last_step = None  # after a node's loss, it may be later than the checkpoint
         with session.report.stage(self.title, plan.num_steps, "steps") as progress:
-            shown = 0
 
             def on_step(step: StepMetrics) -> None:
-                nonlocal shown
                 session.stalls.stepped(step.seconds)
-                if step.step > shown:  # a second try reports the steps of the first again
-                    shown = step.step
-                    held_out = "" if step.eval_loss is None else f", held out {step.eval_loss:.3f}"
-                    progress.advance(1, f"loss {step.loss:.3f}{held_out}", total=step.num_steps)
+                self._last_step = step
                 if step.step > self._observed:
                     self._observed = step.step
                     session.observer.trained(step, workers)
 
-            return self._train(settings, place, on_step), plan.batch_size
+            return self._train(settings, place, on_step, progress), plan.batch_size
 
     def _train(
-        self, settings: TrainSettings, place: Placement, on_step: Callable[[StepMetrics], None]
+        self,
+        settings: TrainSettings,
+        place: Placement,
+        on_step: Callable[[StepMetrics], None],
+        progress: Stage,
     ) -> TrainResult:
         """Trains with the fastest settings, and with the safest if those run out of memory."""
         session, nodes = self.session, place.trainer_nodes[: settings.workers]
@@ -209,7 +211,7 @@ class _Training:
             pool=session.trainer_pool if place.trainers_stay else None,
             on_step=on_step,
             on_restart=partial(session.observer.restarted, TRAINER, 1),
-            on_wait=partial(self._watch, nodes),
+            on_wait=partial(self._watch, nodes, progress),
         )
         fastest = tuned(session, self.policy, settings, place)
         session.stalls.begin()
@@ -225,9 +227,14 @@ class _Training:
             )
             return start(settings=settings)
 
-    def _watch(self, nodes: Sequence[str]) -> None:
-        """Warns of a stuck step. Raises InfraError if one of the workers' `nodes` is lost, since
-        Ray Train would wait for it."""
+    def _watch(self, nodes: Sequence[str], progress: Stage) -> None:
+        """Shows the last step, and warns of a stuck one. Raises InfraError if one of the workers'
+        `nodes` is lost, since Ray Train would wait for it."""
+        # A resumed training reports all its earlier steps at once.
+        if (step := self._last_step) and step.step > progress.done:
+            held_out = "" if step.eval_loss is None else f", held out {step.eval_loss:.3f}"
+            fact = f"loss {step.loss:.3f}{held_out}"
+            progress.advance(step.step - progress.done, fact, total=step.num_steps)
         if warning := self.session.stalls.warning():
             self.session.report.warn(f"{self.title}: warning: {warning}")
         if time.monotonic() - self._nodes_checked_at > _CHECK_NODES_S:

@@ -7,6 +7,7 @@ import pytest
 from haloforge.errors import InfraError
 from haloforge.placement import Cluster, place
 from haloforge.runtime import update
+from haloforge.train.metrics import StepMetrics
 from haloforge.train.settings import TrainSettings
 from haloforge.train.trainer import RUN_ID
 from tests.support.fakes.session import FakeSession
@@ -38,11 +39,15 @@ def test_it_follows_from_rows_and_gpus(rows, gpus, given, batch, workers):
 
 @pytest.fixture
 def stopped(tmp_path, monkeypatch):
-    """Begins a training on so many GPUs, which stops at once; returns its batch."""
+    """Begins a training on so many GPUs, which stops after reporting the 13 steps before its
+    checkpoint; returns its batch."""
 
-    def train(rows, output, settings, **_):
+    def train(rows, output, settings, on_step, on_wait, **_):
         output.mkdir(exist_ok=True)
         (output / RUN_ID).touch()
+        for step in range(1, 14):
+            on_step(StepMetrics(step, 117, step / 10, 1e-3, 1.0, 8, 1.0, 8.0, 100.0))
+        on_wait()
         raise InfraError(str(settings.batch_size))
 
     def begin(gpus):
@@ -59,6 +64,7 @@ def stopped(tmp_path, monkeypatch):
     monkeypatch.setattr(update, "train", train)
     monkeypatch.setattr(update, "ensure_template", lambda _: "")
     monkeypatch.setattr(update, "places_of", lambda *_: None)
+    monkeypatch.setattr(update, "require_nodes", lambda *_: None)
     return begin
 
 
@@ -70,3 +76,9 @@ def test_it_is_told_and_kept_on_fewer_gpus(stopped, capsys):
 
 def test_it_is_kept_on_more_gpus(stopped):
     assert (stopped(1), stopped(8)) == (8, 8)
+
+
+def test_a_resumed_training_first_shows_the_step_of_its_checkpoint(stopped, monkeypatch, capsys):
+    monkeypatch.setattr("haloforge.console.stages._PLAIN_SECONDS", 0)
+    stopped(1)
+    assert capsys.readouterr().err.startswith("train sft: 13/117 steps (loss 1.300)")
