@@ -244,9 +244,9 @@ class _Run:
         with suppress(RayError):
             self._progress.end.remote()
         self._thread.join(_STOP_S)
-        ray.kill(self._progress)
-        # This aborts a step that takes longer. If the thread were still waiting when Ray shuts
-        # down, Ray would end the process without a message or any cleanup.
+        ray.kill(self._progress)  # which aborts a step that is still running
+        # If the thread were still waiting when Ray shuts down, Ray would end the process without a
+        # message or any cleanup.
         self._thread.join(_STOP_S)
         self._storage.cleanup()
 
