@@ -1,7 +1,7 @@
 # SmolLM2-360M-Instruct learns text to SQL on two cores: SFT on Spider's queries, and then on-policy
 # steps with their results as the reward. It is measured greedily on the dev set, by Spider's rule.
-# SFT gives nearly all of the gain. It reads only 7.5% of the queries, and more SFT gains more than
-# the reward steps do in about the same time (docs/results.md).
+# SFT gives nearly all of the gain. It reads only 7.5% of the queries, and in one seed more SFT
+# gained more than the reward steps did in about the same time (docs/results.md).
 # Unpack Spider 1.0 (https://yale-lily.github.io/spider), and name its folder `spider`.
 #
 #   halo-forge pipeline --config recipe/spider
