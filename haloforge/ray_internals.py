@@ -24,6 +24,7 @@ PARTS = {
     "StreamingExecutor": "ray.data._internal.execution.streaming_executor",
     "PlacementGroupCleanerCallback": "ray.train.v2._internal.callbacks.placement_group_callback",
     "ControllerCallback": "ray.train.v2._internal.execution.callback",
+    "placement_group_handle": "ray.train.v2._internal.execution.worker_group",
     "_TorchBackend": "ray.train.torch.config",
     "_get_global_client": "ray.serve.context",
     "replica": "ray.serve._private",

@@ -5,6 +5,7 @@ long on importing transformers and PEFT as they do afterwards.
 """
 
 import asyncio
+import math
 from contextlib import suppress
 from typing import Any
 
@@ -12,7 +13,7 @@ import ray
 from ray.exceptions import RayError
 
 from haloforge.errors import InfraError
-from haloforge.ray_internals import ControllerCallback
+from haloforge.ray_internals import ControllerCallback, placement_group_handle
 
 
 def run_worker(config: dict[str, Any]) -> None:
@@ -23,14 +24,36 @@ def run_worker(config: dict[str, Any]) -> None:
 
 
 class NoRestartAfterEnd(ControllerCallback):
-    """Keeps Ray Train from waiting for a lost node after the driver has ended its run."""
+    """Keeps Ray Train from waiting for a lost or busy node after the driver has ended its run."""
 
     def __init__(self, progress: Any) -> None:
         self._progress = progress
 
+    def after_controller_start(self, train_run_context: Any) -> None:
+        # Waiting for a placement group blocks the controller's event loop for a minute, so not even
+        # an abort gets through. The replacement affects only this run, which has its own process.
+        handle_class = placement_group_handle.DefaultPlacementGroupHandle
+        wait = handle_class.wait
+
+        def wait_unless_ended(handle: Any, timeout_seconds: float = 30) -> bool:
+            for _ in range(math.ceil(timeout_seconds)):
+                if wait(handle, timeout_seconds=1):
+                    return True
+                if self._has_ended():
+                    break
+            return False
+
+        handle_class.wait = wait_unless_ended
+
     def on_controller_start_worker_group(self, **_: Any) -> None:
-        if ray.get(self._progress.is_over.remote()):
+        if self._has_ended():
             raise InfraError("the training has ended")
+
+    def _has_ended(self) -> bool:
+        try:
+            return bool(ray.get(self._progress.is_over.remote()))
+        except RayError:
+            return True
 
 
 class AbortWithoutProgress(ControllerCallback):

@@ -44,8 +44,10 @@ CALLED = {
     "ray._private.node:Node.get_logs_dir_path": "",
     "ray._private.node:Node.get_session_dir_path": "",
     # These are replaced or overridden, which would silently do nothing under another name.
+    "ControllerCallback.after_controller_start": "train_run_context",
     "ControllerCallback.on_controller_start_worker_group": "",
     "parameter.RayParams": "session_name dashboard_agent_listen_port no_monitor",
+    "placement_group_handle.DefaultPlacementGroupHandle.wait": "timeout_seconds",
     "replica.add_port_to_grpc_server": "server address",
     "services._build_python_executable_command_memory_profileable": "component",
     "usage_lib.get_cloud_from_metadata_requests": "",

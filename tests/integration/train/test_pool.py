@@ -4,6 +4,7 @@ import threading
 
 import psutil
 import pytest
+from ray.util import placement_group, placement_group_table, remove_placement_group
 
 from haloforge.runtime.optimizer_state import is_due, store_state_later
 from haloforge.store.layout import OPTIMIZER
@@ -92,6 +93,27 @@ def test_a_stop_does_not_leave_a_long_step_running(tiny_model, tmp_path):
     assert "ray-train" not in [thread.name for thread in threading.enumerate()]
     wait_for_free_cpus()
     assert wait_until(lambda: not workers(), 30)
+
+
+def test_a_stop_ends_the_wait_for_busy_nodes(tiny_model, tmp_path, monkeypatch):
+    def is_waiting():
+        return any(row["state"] == "PENDING" for row in placement_group_table().values())
+
+    def stop_if_waiting():
+        if is_waiting():
+            raise KeyboardInterrupt
+
+    monkeypatch.setenv("RAY_TRAIN_WORKER_GROUP_START_TIMEOUT_S", "3600")
+    other_job = placement_group([{"CPU": 2}])
+    try:
+        assert other_job.wait(30)
+        with pytest.raises(KeyboardInterrupt):
+            train(group(0), tiny_model, None, tmp_path, *how(), on_wait=stop_if_waiting)
+        assert "ray-train" not in [thread.name for thread in threading.enumerate()]
+        assert not is_waiting()
+    finally:
+        remove_placement_group(other_job)
+    wait_for_free_cpus()
 
 
 def test_without_moments_the_same_workers_have_a_new_optimizer(tiny_model, tmp_path):
