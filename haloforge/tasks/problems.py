@@ -33,6 +33,7 @@ from haloforge.tasks.sql.formatting import formatted_problems
 from haloforge.tasks.sql.settings import UNCHANGED, SqlSettings
 from haloforge.tasks.task import Task
 from haloforge.verify.pinning import by_digest, pinned
+from haloforge.verify.sql.databases import DATABASE_FILES
 
 if TYPE_CHECKING:
     from transformers import PreTrainedTokenizerBase
@@ -75,12 +76,15 @@ def read_problems(
     if language is not None and language not in LANGUAGES:
         raise InputError(f"unknown language '{language}'; known: {', '.join(LANGUAGES)}")
     version = FileVersion.of(Path(source)) if Path(source).is_file() else None
-    problems = _of_difficulty(list(_read(source, language, version)), difficulty, source)
+    every = _read(source, language, version, DATABASE_FILES.revision())
+    problems = _of_difficulty(list(every), difficulty, source)
     return pinned(fixed_subset(problems, limit, lambda problem: problem.problem_id))
 
 
 @lru_cache(maxsize=4)  # the checks before a run read the same sources as its stages
-def _read(source: str, language: str | None, version: FileVersion | None) -> tuple[Problem, ...]:
+def _read(
+    source: str, language: str | None, version: FileVersion | None, database_revision: int
+) -> tuple[Problem, ...]:
     name, _, split = source.partition("/")
     if name in BUNDLED and not Path(source).exists():
         bundled = bundled_problems(name, split or "train")

@@ -29,6 +29,7 @@ from haloforge.tasks.problems import (
 from haloforge.tasks.sql.formatting import formatted_conversation, names_database
 from haloforge.tasks.sql.settings import UNCHANGED, SqlSettings
 from haloforge.tasks.tools import TOOLS, TRAJECTORY, asked_part, uses_tools, without
+from haloforge.verify.sql.databases import DATABASE_FILES
 
 _CACHED_ROWS = 2**14
 
@@ -66,6 +67,7 @@ def read_sft(
     rows = _conversations(
         source,
         FileVersion.of(local_path(source)),
+        database_revision=DATABASE_FILES.revision(),
         language=language,
         beside=beside,
         keep_empty=keep_empty,
@@ -82,6 +84,7 @@ def _conversations(
     source: str,
     file: FileVersion,
     *,
+    database_revision: int,
     language: str | None,
     beside: bool,
     keep_empty: bool,

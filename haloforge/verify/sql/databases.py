@@ -23,6 +23,37 @@ WHERE type IN ('table', 'view') AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' ORDER
 _MAX_STEPS = 10**9  # of SQLite's virtual machine for one statement of a script: some ten seconds
 
 
+class _WatchedFiles:
+    """The database files that this process has read. Prompts show their schemas and values, so a
+    cached prompt is valid only until one of them changes."""
+
+    def __init__(self) -> None:
+        self._versions: dict[Path, list[tuple[int, ...]]] = {}
+        self._revision = 0
+
+    def watch(self, path: Path) -> None:
+        if (path := path.absolute()) not in self._versions:
+            self._versions[path] = self._version(path)
+
+    def revision(self) -> int:
+        """A cache key that increases if a watched file has changed."""
+        if any(self._version(path) != known for path, known in list(self._versions.items())):
+            self._versions.clear()
+            self._revision += 1
+        return self._revision
+
+    @staticmethod
+    def _version(path: Path) -> list[tuple[int, ...]]:
+        try:
+            stats = [part.stat() for part in _parts(path)]
+        except OSError:
+            return []
+        return [(stat.st_size, stat.st_mtime_ns, stat.st_ctime_ns) for stat in stats]
+
+
+DATABASE_FILES = _WatchedFiles()
+
+
 def is_script(database: str) -> bool:
     """Whether a problem's `database` is the script itself, not a path."""
     return _SCRIPT.search(database) is not None
@@ -50,8 +81,8 @@ def database_snapshot(location: str) -> Path:
         raise InputError(f"field 'database': expected a SQLite file or a script, not {location}")
     with path.open("rb") as file:
         is_sqlite = file.read(len(_MAGIC)) == _MAGIC
-    journal = path.with_name(f"{path.name}-wal")  # it has what was committed last
-    parts = [path, journal] if journal.is_file() and journal.stat().st_size else [path]
+    parts = _parts(path)
+    DATABASE_FILES.watch(path)
 
     def write(folder: Path) -> None:
         if is_sqlite:
@@ -67,6 +98,11 @@ def database_snapshot(location: str) -> Path:
             raise InputError(f"{path}: expected a SQLite file or a script ({error})") from None
 
     return snapshot(DATABASES, digest(*map(remembered_digest, parts)), write)
+
+
+def _parts(path: Path) -> list[Path]:
+    journal = path.with_name(f"{path.name}-wal")  # it has what was committed last
+    return [path, journal] if journal.is_file() and journal.stat().st_size else [path]
 
 
 def schema_of(database: str) -> str:

@@ -105,6 +105,16 @@ def test_every_stage_has_the_same_prompt(rows, chosen):
     assert problem.prompt.endswith("Values: city.name = 'Dubai'") == bool(chosen)
 
 
+@pytest.mark.parametrize("journal", ["DELETE", "WAL"])
+def test_cached_prompts_follow_a_database_that_changes(rows, journal):
+    with closing(sqlite3.connect("shop/shop.sqlite")) as database:
+        database.execute(f"PRAGMA journal_mode = {journal}")
+        for table in ("Pets", "Toys", "Games"):
+            database.execute(f"CREATE TABLE {table} (Name TEXT)")
+            assert table in read_problems(rows)[0].prompt
+            assert table in read_sft(rows)[0][0]["content"]
+
+
 def test_conversations_without_their_database_cannot_show_values(rows, tmp_path):
     (tmp_path / "sft.jsonl").write_text(json.dumps({"messages": read_sft(rows)[0]}))
     sql = SqlSettings(schema_format="compact", normalize_references=True)
