@@ -1,4 +1,4 @@
-"""A batch that is not set fills the GPUs where the rows are many, and stays when work resumes."""
+"""The default batch size of a training, and what a resumed training keeps and shows."""
 
 from types import SimpleNamespace
 
