@@ -15,7 +15,7 @@ from haloforge.store.layout import STATISTICS
 
 _NO_PROGRAM = (Outcome.NO_CODE, Outcome.COMPILE_ERROR)
 # Outcomes of samples that ran on tests.
-_TESTED = (Outcome.PASSED, Outcome.WRONG_ANSWER)
+_TESTED = (Outcome.PASSED, Outcome.WRONG_ANSWER, Outcome.RUNTIME_ERROR)
 _PARTS = ("sample_and_verify", "select", "train", "evaluate")
 _NONE = "-"
 _MAX_CYCLES = 25  # rows of the table

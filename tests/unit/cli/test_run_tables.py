@@ -74,6 +74,12 @@ def test_problems_without_tests_and_without_held_out_ones():
     assert "held out" not in " ".join(head)
 
 
+def test_the_pass_rate_is_zero_if_every_sample_crashes_in_its_tests():
+    selection = {**record(1)["selection"], "outcomes": {"runtime_error": 4}}
+    row = cells(cycles_table([record(1, selection=selection)]))[2]
+    assert row[4].strip() == "0.0%"
+
+
 def test_problems_at_fault_are_named_and_no_failure_of_ours():
     selection = {
         **record(1)["selection"],
