@@ -1,7 +1,9 @@
 """The samples of each cycle: in rounds and later attempts, within a budget, or drawn ahead."""
 
 import ctypes
+import sys
 import threading
+import time
 import traceback
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
@@ -196,5 +198,17 @@ def _interrupt(thread: threading.Thread) -> None:
     for _ in range(_ATTEMPTS):
         if thread.is_alive():
             ident, error = ctypes.c_ulong(thread.ident or 0), ctypes.py_object(KeyboardInterrupt)
+            # In Python 3.11, a new thread has its parent's id until it runs. It would get the
+            # exception instead, and the parent would wait for its start for ever.
+            deadline = time.monotonic() + _ENDS_S
+            while _is_starting_a_thread(ident.value) and time.monotonic() < deadline:
+                time.sleep(0.001)
             ctypes.pythonapi.PyThreadState_SetAsyncExc(ident, error)
             thread.join(_ENDS_S)
+
+
+def _is_starting_a_thread(ident: int) -> bool:
+    frame = sys._current_frames().get(ident)
+    while frame and frame.f_code is not threading.Thread.start.__code__:
+        frame = frame.f_back
+    return frame is not None

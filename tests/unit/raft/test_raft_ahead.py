@@ -1,11 +1,14 @@
 """Samples that are drawn while the cycle before them trains, with the same stand-ins."""
 
 import json
-from threading import Barrier
+import time
+import traceback
+from threading import Barrier, Event, Thread
 
 import pytest
 
 from haloforge.errors import HaloforgeError, InfraError, InputError
+from haloforge.raft.rollouts import beside
 from haloforge.store.shards import committed_ids, committed_keys, read_judged
 from tests.support.fakes.raft_stand_in import ADAPTERS, beginning, said
 
@@ -85,3 +88,26 @@ def test_what_was_drawn_ahead_leaves_a_spoilt_adapter_to_be_trained_anew(begun, 
     second.write_text(second.read_text()[:40])
     with pytest.raises(InputError, match=r"cycle_2_final/haloforge.json"):
         run.go(cycles=3, overlap=True)  # the third was trained from it
+
+
+def test_sampling_is_not_interrupted_while_it_starts_a_thread():
+    starting, interrupted_in = Event(), []
+
+    class SlowThread(Thread):
+        def _bootstrap(self):
+            starting.set()
+            time.sleep(0.1)
+            super()._bootstrap()
+
+    def sample():
+        try:
+            SlowThread().start()
+            while True:
+                time.sleep(0.01)
+        except KeyboardInterrupt as error:
+            interrupted_in.extend(frame.name for frame in traceback.extract_tb(error.__traceback__))
+
+    with pytest.raises(InfraError), beside(sample):
+        starting.wait()
+        raise InfraError("the trainer died")
+    assert interrupted_in == ["sample"]
