@@ -5,25 +5,11 @@ import tempfile
 import weakref
 from array import array
 from pathlib import Path
-from typing import Any, NamedTuple, Self
+from typing import Any
 
 from haloforge.files.formats import JSON_LINES, format_of, is_lines
 from haloforge.files.jsonl import JsonLines, LazyRows, json_object
 from haloforge.files.streams import local_rows
-
-
-class FileVersion(NamedTuple):
-    """A key for caching what was read from `path`. It changes when the file does."""
-
-    path: Path
-    stamp: object
-
-    @classmethod
-    def of(cls, path: Path) -> Self:
-        if not path.is_file():  # a folder or a pipe can change unnoticed, so its key is unique
-            return cls(path, object())
-        status = path.stat()
-        return cls(path, (path.absolute(), status.st_size, status.st_mtime_ns, status.st_ctime_ns))
 
 
 class Spooled(LazyRows[dict[str, Any]]):

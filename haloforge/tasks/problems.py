@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, NamedTuple, Protocol, TypeVar
 from haloforge.errors import InputError
 from haloforge.files.formats import format_of
 from haloforge.files.specs import read_text
-from haloforge.files.stored import FileVersion
 from haloforge.files.streams import read_objects
+from haloforge.files.versions import FileVersion
 from haloforge.languages import LANGUAGES as LANGUAGES
 from haloforge.schema import Problem, digest, digest_of
 from haloforge.store.run import stored_identity

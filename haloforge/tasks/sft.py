@@ -8,7 +8,8 @@ from typing import cast
 
 from haloforge.errors import InputError
 from haloforge.files.jsonl import View
-from haloforge.files.stored import FileVersion, rows_in
+from haloforge.files.stored import rows_in
+from haloforge.files.versions import FileVersion
 from haloforge.schema import Message, asked_turns, digest
 from haloforge.store.storage import local_path
 from haloforge.tasks.answered import NoAnswerError as NoAnswerError

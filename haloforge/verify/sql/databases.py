@@ -10,6 +10,7 @@ from pathlib import Path
 
 from haloforge.errors import InputError
 from haloforge.files.specs import read_text
+from haloforge.files.versions import FileVersion
 from haloforge.languages.sql_clauses import WORDS, words
 from haloforge.schema import digest
 from haloforge.verify.snapshots import DATABASES, here, is_snapshot, remembered_digest, snapshot
@@ -28,7 +29,7 @@ class _WatchedFiles:
     cached prompt is valid only until one of them changes."""
 
     def __init__(self) -> None:
-        self._versions: dict[Path, list[tuple[int, ...]]] = {}
+        self._versions: dict[Path, list[FileVersion]] = {}
         self._revision = 0
 
     def watch(self, path: Path) -> None:
@@ -43,12 +44,11 @@ class _WatchedFiles:
         return self._revision
 
     @staticmethod
-    def _version(path: Path) -> list[tuple[int, ...]]:
+    def _version(path: Path) -> list[FileVersion]:
         try:
-            stats = [part.stat() for part in _parts(path)]
+            return [FileVersion.of(part) for part in _parts(path)]
         except OSError:
             return []
-        return [(stat.st_size, stat.st_mtime_ns, stat.st_ctime_ns) for stat in stats]
 
 
 DATABASE_FILES = _WatchedFiles()

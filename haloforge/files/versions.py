@@ -1,0 +1,18 @@
+"""Cache keys that follow the changes of a file."""
+
+from pathlib import Path
+from typing import NamedTuple, Self
+
+
+class FileVersion(NamedTuple):
+    """A key for caching what was read from `path`. It changes when the file does."""
+
+    path: Path
+    stamp: object
+
+    @classmethod
+    def of(cls, path: Path) -> Self:
+        if not path.is_file():  # a folder or a pipe can change unnoticed, so its key is unique
+            return cls(path, object())
+        status = path.stat()
+        return cls(path, (path.absolute(), status.st_size, status.st_mtime_ns, status.st_ctime_ns))
