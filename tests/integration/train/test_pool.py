@@ -1,6 +1,7 @@
 """Workers that stay end with the weights of one training, also if they die in between."""
 
 import threading
+import time
 
 import psutil
 import pytest
@@ -36,6 +37,10 @@ def how(**given):
 def workers():
     found = living(family(psutil.Process().pid))
     return {each.pid for each in found if "RayTrainWorker" in names([each])}
+
+
+def is_waiting():
+    return any(row["state"] == "PENDING" for row in placement_group_table().values())
 
 
 @pytest.fixture
@@ -96,9 +101,6 @@ def test_a_stop_does_not_leave_a_long_step_running(tiny_model, tmp_path):
 
 
 def test_a_stop_ends_the_wait_for_busy_nodes(tiny_model, tmp_path, monkeypatch):
-    def is_waiting():
-        return any(row["state"] == "PENDING" for row in placement_group_table().values())
-
     def stop_if_waiting():
         if is_waiting():
             raise KeyboardInterrupt
@@ -113,6 +115,22 @@ def test_a_stop_ends_the_wait_for_busy_nodes(tiny_model, tmp_path, monkeypatch):
         assert not is_waiting()
     finally:
         remove_placement_group(other_job)
+    wait_for_free_cpus()
+
+
+def test_training_starts_when_a_busy_node_becomes_free(tiny_model, tmp_path):
+    def end_other_job():
+        if is_waiting():
+            time.sleep(3)  # so that the controller checks for a stop several times
+            remove_placement_group(other_job)
+
+    other_job = placement_group([{"CPU": 2}])
+    try:
+        assert other_job.wait(30)
+        result = train(group(0), tiny_model, None, tmp_path, *how(), on_wait=end_other_job)
+    finally:
+        remove_placement_group(other_job)
+    assert result.restarts == 0 and losses(tmp_path)
     wait_for_free_cpus()
 
 
