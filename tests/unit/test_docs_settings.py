@@ -64,16 +64,17 @@ def test_every_recipe_is_listed():
     assert sorted(listed) == sorted(path.stem for path in RECIPES.glob("*.yaml"))
 
 
-@pytest.mark.parametrize("gpus", [8, 1])
-def test_the_cpp_tutorial_fits_the_gpus_that_it_names(gpus, tmp_path, monkeypatch):
+def test_the_cpp_tutorial_fits_the_gpus_that_it_names(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    settings = load_settings(Path("recipe/cpp-qwen"), {"plan.gpus_per_node": gpus})
+    recipe = Path("recipe/cpp-qwen")
+    settings = load_settings(recipe)
     sft, raft, benchmark = settings.sft, settings.raft, settings.benchmark
     files = {sft.data: sft.limit, raft.prompts: raft.limit, benchmark.prompts: benchmark.limit}
     for name, count in files.items():  # the plan depends only on the numbers of rows
         Path(name).parent.mkdir(parents=True, exist_ok=True)
         jsonl(Path(name), ({"prompt": f"{name} {n}", "completion": "x"} for n in range(count)))
-    assert not plan(settings).misfits
+    for gpus in (8, 1):
+        assert not plan(load_settings(recipe, {"plan.gpus_per_node": gpus})).misfits, gpus
 
 
 def test_every_data_set_is_listed():
