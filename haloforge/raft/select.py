@@ -69,6 +69,8 @@ class Selection:
     """The completions of a teacher, and references, that are trained on."""
     training_reward: float | None = None
     """The mean of the reward that the objective learns from. `mean_reward` is the graded one."""
+    has_tests: bool = False
+    """Whether any of the cycle's problems has tests."""
 
     @property
     def faults(self) -> str:
@@ -196,6 +198,7 @@ def select(
         repaired=sum(int(each.solved.sum()) for each in later),
         kept_repairs=int((~is_first).sum()),
         training_reward=_training_reward(candidates, scan, rules, objective),
+        has_tests=bool(scan.has_tests.any()),
     )
 
 

@@ -96,7 +96,7 @@ def test_selection_gives_what_it_gave_from_verdicts_without_a_hash(run):
     objective = raft_objective(settings.raft, raft_sampling(settings))
     chosen = select(run, 1, problems, settings.raft, settings.verify, settings.seed, objective)
     summary = json.loads(json.dumps(chosen.summary()))
-    added_since = {"pass_rate", "taught", "training_reward"}
+    added_since = {"pass_rate", "taught", "training_reward", "has_tests"}
     assert summary.keys() - record["selection"].keys() == added_since
     assert summary["health"].pop("truncated") == 0
     assert {name: summary[name] for name in record["selection"]} == record["selection"]

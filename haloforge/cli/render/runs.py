@@ -34,7 +34,7 @@ def cycles_table(records: Sequence[Mapping[str, Any]]) -> str:
     measure = next((r["held_out"]["measure"] for r in records if r["held_out"]), None)
     head = ["cycle", "samples", "compile", "trivial", "passed", "reward", "kept", "loss"]
     head += [f"{measure} held out"] if measure else []
-    tested = any(r["selection"]["outcomes"].get(each) for r in records for each in _TESTED)
+    tested = any(_has_tests(record["selection"]) for record in records)
     every = -(-len(records) // _MAX_CYCLES)
     shown = [r for r in records if r["cycle"] % every == 0 or r in (records[0], records[-1])]
     # Cycles of earlier versions have only the graded reward, and a column must not mix the two.
@@ -45,6 +45,11 @@ def cycles_table(records: Sequence[Mapping[str, Any]]) -> str:
     if len(shown) < len(records):
         lines.append(f"{len(shown)} of {len(records):,} cycles are shown; {STATISTICS} has all")
     return "\n".join([*lines, *(line for record in records for line in _remarks(record))])
+
+
+def _has_tests(selection: Mapping[str, Any]) -> bool:
+    """Earlier releases did not record it, so their outcomes must tell."""
+    return selection.get("has_tests") or any(map(selection["outcomes"].get, _TESTED))
 
 
 def _row(record: Mapping[str, Any], tested: bool, scored: bool, reward_key: str) -> list[str]:

@@ -80,6 +80,12 @@ def test_the_pass_rate_is_zero_if_every_sample_crashes_in_its_tests():
     assert row[4].strip() == "0.0%"
 
 
+def test_the_pass_rate_is_zero_if_no_sample_reaches_its_tests():
+    selection = {**record(1)["selection"], "outcomes": {"compile_error": 4}, "has_tests": True}
+    row = cells(cycles_table([record(1, selection=selection)]))[2]
+    assert row[4].strip() == "0.0%"
+
+
 def test_problems_at_fault_are_named_and_no_failure_of_ours():
     selection = {
         **record(1)["selection"],

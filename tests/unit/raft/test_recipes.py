@@ -98,7 +98,7 @@ def test_partial_credit_ranks_wrong_completions_and_is_reported(tmp_path, credit
     write_cycle(tmp_path, 1, samples)
     config, problems = RaftSettings(objective="dr-grpo", partial_credit=credit), map(problem, "ab")
     selection = select(tmp_path, 1, [*problems], config, VerifySettings(), 0, DrGrpo())
-    assert selection.rows == rows
+    assert selection.rows == rows and selection.summary()["has_tests"]
     assert (selection.training_reward, selection.mean_reward) == pytest.approx((reward, 0.6))
 
 
