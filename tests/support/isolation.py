@@ -32,4 +32,5 @@ def isolated():
         patch.setenv("RAY_USAGE_STATS_ENABLED", "0")
         patch.setenv("RAY_worker_niceness", "0")
         patch.setenv("OMP_WAIT_POLICY", "passive")
+        patch.delenv("PYTEST_ADDOPTS", raising=False)  # a nested pytest lacks this suite's options
         yield
