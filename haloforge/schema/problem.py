@@ -7,6 +7,7 @@ from pydantic import BaseModel, ConfigDict, Field, model_validator
 
 from haloforge.errors import UNPARSED
 from haloforge.languages import PROGRAM_LANGUAGES
+from haloforge.syntax import parse_module
 
 Message = dict[str, str]
 Comparison = Literal["exact", "whitespace", "float", "spider", "bird"]
@@ -300,7 +301,7 @@ def is_inside(path: str) -> bool:
 def _functions(name: str, source: str) -> list[str]:
     """The functions that `source` defines. Raises SyntaxValueError if it does not parse."""
     try:
-        tree = ast.parse(source)
+        tree = parse_module(source)
     except UNPARSED as error:
         reason = str(error) or "nested too deeply"
         raise SyntaxValueError(f"'{name}' does not parse: {reason}") from None

@@ -13,6 +13,7 @@ from typing import Any
 from haloforge.errors import InputError
 from haloforge.files.jsonl import json_object
 from haloforge.schema import Message, Problem, asked_turns
+from haloforge.syntax import parse_expression
 from haloforge.tasks.attached import COMMON_WORDS
 from haloforge.tasks.chat import ROLES, parse_chatml, thoughts_in
 from haloforge.tasks.columns import OWN_ID, refuse_misspelt
@@ -257,9 +258,9 @@ def literal(text: str) -> Any:
     text = text.strip()
     if text.startswith("["):
         whole = _ELEMENT.sub(lambda found: found[1] + ("," if found[2] else ""), text)
-        if isinstance(value := ast.literal_eval(whole), list):
+        if isinstance(value := ast.literal_eval(parse_expression(whole)), list):
             return value  # else they are several, one a line
-    return ast.literal_eval(text)
+    return ast.literal_eval(parse_expression(text))
 
 
 def unpacked(value: Any) -> Any:

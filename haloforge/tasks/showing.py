@@ -6,6 +6,7 @@ from contextlib import suppress
 from typing import Any
 
 from haloforge.schema import UNPARSED
+from haloforge.syntax import parse_module
 from haloforge.verify.extract import names_called
 from haloforge.verify.kinds import judge_named
 
@@ -40,7 +41,7 @@ def _shows(prompt: str, name: str) -> bool:
 def _names_in(code: str) -> set[str]:
     """The names in Python code; none in English that happens to parse, such as `Topic: reverse`."""
     try:
-        nodes = [*ast.walk(ast.parse(code.strip().removeprefix(">>> ")))]
+        nodes = [*ast.walk(parse_module(code.strip().removeprefix(">>> ")))]
     except UNPARSED:
         return set()
     if not any(isinstance(node, _CODE) for node in nodes):
@@ -56,7 +57,7 @@ _CODE = (ast.Call, ast.Assert, ast.Assign, *_IMPORTS)
 def asserts_of(test_code: str) -> list[str]:
     """The asserts in a test file and its functions. Raises ValueError if it does not parse."""
     try:
-        tree = ast.parse(test_code)
+        tree = parse_module(test_code)
     except UNPARSED as error:
         raise ValueError(f"its tests do not parse: {error}") from None
     functions = [node.body for node in tree.body if isinstance(node, ast.FunctionDef)]
@@ -113,7 +114,7 @@ def _names_shown(test_code: str, names: list[str], kind: str, method: str) -> st
 
 def _signature(test_code: str, name: str) -> str:
     """`name` with the types of the arguments of its first call, if these are all literals."""
-    for node in ast.walk(ast.parse(test_code)):
+    for node in ast.walk(parse_module(test_code)):
         if (
             isinstance(node, ast.Call)
             and getattr(node.func, "id", "") == name

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from haloforge.schema import Problem
+from haloforge.syntax import parse_module
 from haloforge.tasks.task import Task
 
 GAP = 6
@@ -78,7 +79,7 @@ def _tests(problem: Problem) -> Iterable[tuple[str, str]]:
         return ((line, _if_several(_LITERAL.findall(line))) for line in checks)
     nodes = (
         node
-        for node in ast.walk(ast.parse(code))
+        for node in ast.walk(parse_module(code))
         if isinstance(node, ast.Assert)
         or (isinstance(node, ast.Call) and getattr(node.func, "attr", "").startswith("assert"))
     )

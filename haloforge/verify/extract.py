@@ -29,6 +29,7 @@ from typing import Any
 
 from haloforge.languages import LANGUAGES
 from haloforge.schema import UNPARSED
+from haloforge.syntax import PARSER_LOCK, parse_module
 from haloforge.verify.blocks import Block, answer_text, blocks
 from haloforge.verify.choosing import chosen_block, definitions
 from haloforge.verify.function.reading import free_names
@@ -98,12 +99,14 @@ def names_called(test_code: str, entry_point: str | None, judge: str = "function
     imports from the answer's modules. Raises ValueError where it does not parse."""
     try:
         if judge == "pytest":
-            names = set(_imported(ast.parse(test_code), {"solution", "main", entry_point or ""}))
+            names = set(_imported(parse_module(test_code), {"solution", "main", entry_point or ""}))
             if _ALL_OF_ANSWER.search(test_code):
-                names |= {*free_names(test_code, "")}
+                with PARSER_LOCK:
+                    names |= {*free_names(test_code, "")}
             names -= sys.stdlib_module_names  # answers import these themselves
             return sorted(name for name in names if not name.startswith("__"))
-        free = free_names(test_code, entry_point or "")
+        with PARSER_LOCK:
+            free = free_names(test_code, entry_point or "")
     except UNPARSED as error:
         raise ValueError(f"its tests do not parse: {error}") from None
     return [name for name in free if name == entry_point or name not in sys.stdlib_module_names]

@@ -11,6 +11,7 @@ from contextlib import suppress
 from functools import lru_cache
 
 from haloforge.schema import UNPARSED, Problem
+from haloforge.syntax import PARSER_LOCK, parse_module
 from haloforge.verify.blocks import blocks
 from haloforge.verify.function.reading import free_names
 from haloforge.verify.statements import statements
@@ -38,10 +39,11 @@ def _helpers(prompt: str, prelude: str, test_code: str, entry_point: str) -> str
     entry = entry_point.partition("(")[0]
     functions = {n.name: n for n in nodes if isinstance(n, _Function)}
     whole = {name for name, node in functions.items() if name != entry and _is_whole(node)}
-    free = set(free_names(test_code, entry_point))
+    with PARSER_LOCK:
+        free = set(free_names(test_code, entry_point))
     if not whole & free:
         return ""
-    tree = ast.parse(test_code)
+    tree = parse_module(test_code)
     classes = {node.name for node in nodes if isinstance(node, ast.ClassDef)} - {entry}
     checks = [n for n in tree.body if isinstance(n, _Function) and n.name == "check"]
     targets = free - whole - classes - {name for node in nodes for name in _bound(node)}
@@ -68,7 +70,7 @@ def _parsed(code: str) -> list[ast.stmt]:
     nodes: list[ast.stmt] = []
     for statement in statements(code, "python"):
         with suppress(*UNPARSED):
-            nodes += ast.parse(statement.text).body
+            nodes += parse_module(statement.text).body
     return nodes
 
 

@@ -9,6 +9,7 @@ import re
 from collections.abc import Iterator, Sequence
 
 from haloforge.schema import UNPARSED
+from haloforge.syntax import parse_module
 
 FENCE = "```"
 ANSI = re.compile(r"\x1B(?:[@-Z\\-_]|\[[0-?]*[ -/]*[@-~])")
@@ -63,7 +64,7 @@ def longest_parsed(text: str) -> str:
 def _wrong_line(code: str) -> int | None:
     """The index of the line with a syntax error, or None."""
     try:
-        ast.parse(code)
+        parse_module(code)
     except SyntaxError as error:
         return (error.lineno or 1) - 1
     except UNPARSED:
@@ -75,7 +76,7 @@ def _needed(code: str, entry_point: str) -> Iterator[str]:
     """The source of the imports, then of `entry_point` and all definitions that it uses, in order.
     The first definition of a name counts; functions without `return` or with a decorator do not."""
     try:
-        body = ast.parse(code).body
+        body = parse_module(code).body
     except UNPARSED:
         return
     source = code.encode().split(b"\n")

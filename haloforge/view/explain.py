@@ -9,6 +9,7 @@ import pyarrow as pa
 from haloforge.schema import UNPARSED, UNSCORED
 from haloforge.store.dropped import RULES, rule_of
 from haloforge.store.judged import RIGHT
+from haloforge.syntax import parse_expression
 from haloforge.view.prompts import Problems
 from haloforge.view.rows import Whole
 
@@ -41,7 +42,7 @@ def failed_test(problems: Problems, whole: Whole) -> FailedTest | None:
 def _actual(reason: str) -> str:
     if printed := _PRINTED.fullmatch(reason):
         try:
-            return str(ast.literal_eval(printed[1])) + (printed[2] or "")
+            return str(ast.literal_eval(parse_expression(printed[1]))) + (printed[2] or "")
         except UNPARSED:
             pass
     return f"({reason})"

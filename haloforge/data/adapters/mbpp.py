@@ -11,6 +11,7 @@ from typing import Any
 
 from haloforge.data.adapters.numpy_free import without_numpy
 from haloforge.files.rows import Row
+from haloforge.syntax import parse_module
 from haloforge.tasks.forms.adapter import (
     Adapted,
     Adapter,
@@ -84,7 +85,7 @@ def _test_code(row: Row, lines: list[str]) -> str:
 def _entry_point(asserts: list[str], names: list[str]) -> str | None:
     """The outermost function of the answer in the first assert that calls one. The one that rows
     name is the first of their solution, which may be a helper."""
-    nodes = (node for source in asserts for node in ast.walk(ast.parse(source)))
+    nodes = (node for source in asserts for node in ast.walk(parse_module(source)))
     calls = (node.func for node in nodes if isinstance(node, ast.Call))
     functions = (call.id for call in calls if isinstance(call, ast.Name))
     return next((name for name in functions if name in names), None)

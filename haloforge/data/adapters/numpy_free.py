@@ -2,6 +2,8 @@
 
 import ast
 
+from haloforge.syntax import parse_module
+
 NUMPY = '''\
 class np:
     class ndarray:
@@ -28,7 +30,7 @@ def without_numpy(test_code: str) -> str:
     """`test_code` with the parts of NumPy that it uses in plain Python. Raises ValueError, with a
     reason for leaving the row out, where it uses others or does not parse."""
     try:
-        tree = ast.parse(test_code)
+        tree = parse_module(test_code)
     except (SyntaxError, ValueError) as error:
         raise ValueError(f"its tests do not parse: {error}") from None
     used = {

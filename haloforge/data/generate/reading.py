@@ -15,6 +15,7 @@ from haloforge.data.generate.topic import Topic
 from haloforge.errors import InputError
 from haloforge.files.rows import Row
 from haloforge.schema import UNPARSED, Problem
+from haloforge.syntax import parse_module
 from haloforge.tasks.chat import MARKS
 from haloforge.tasks.forms.fields import cases
 from haloforge.tasks.forms.problem import showing_problem
@@ -196,7 +197,7 @@ def _pairs(section: Any, least: int) -> list[dict[str, str]]:
 def _checks(code: str) -> int:
     """The number of asserts and of calls of `raises`."""
     try:
-        nodes = [*ast.walk(ast.parse(code))]
+        nodes = [*ast.walk(parse_module(code))]
     except UNPARSED as error:
         raise _UnfitError("malformed", f"its tests do not parse: {error}") from None
     calls = (node.func for node in nodes if isinstance(node, ast.Call))

@@ -22,6 +22,7 @@ import numpy as np
 
 from haloforge.data.validate.words import I64, U64, Hashed, grams, words
 from haloforge.schema import UNPARSED
+from haloforge.syntax import parse_module
 from haloforge.tasks.keys import digest64
 from haloforge.verify.extract import BRACES
 from haloforge.verify.normalise import normalise
@@ -137,7 +138,7 @@ def _without_docstrings(code: str) -> str:
     try:
         with warnings.catch_warnings():
             warnings.simplefilter("ignore")  # about invalid escapes
-            tree = ast.parse(code)
+            tree = parse_module(code)
     except UNPARSED:
         return code
     text = code.encode()

@@ -13,6 +13,7 @@ from contextlib import suppress
 from haloforge.data.mutations import mutations
 from haloforge.languages import LANGUAGES
 from haloforge.schema import UNPARSED, Problem, digest
+from haloforge.syntax import parse_expression, parse_module
 from haloforge.tasks.task import Task
 from haloforge.tasks.visible import stored_calls
 from haloforge.verify.extract import names_called
@@ -80,8 +81,8 @@ def _constants(tests: str) -> list[ast.expr]:
     values: list[ast.expr] = [ast.Constant(value) for value in (None, True, False)]
     sides: list[ast.expr] = []
     with suppress(*UNPARSED):
-        sides += [ast.parse(repr(call[1]), mode="eval").body for call in stored_calls(tests)[:1]]
-    for node in ast.walk(ast.parse(tests)):
+        sides += [parse_expression(repr(call[1])) for call in stored_calls(tests)[:1]]
+    for node in ast.walk(parse_module(tests)):
         if isinstance(node, ast.Assert) and isinstance(node.test, ast.Compare):
             sides += [*node.test.comparators, node.test.left]
         elif isinstance(node, ast.Call) and getattr(node.func, "attr", "").endswith("Equal"):
@@ -112,7 +113,7 @@ def _stub(solution: str, value: ast.expr) -> str | None:
     """`solution` with every function returning `value`; None where it has no function."""
     stubs = _Stubs(value)
     try:
-        tree = stubs.visit(ast.parse(solution))
+        tree = stubs.visit(parse_module(solution))
         return ast.unparse(ast.fix_missing_locations(tree)) if stubs.any else None
     except UNPARSED:
         return None

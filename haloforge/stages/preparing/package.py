@@ -11,6 +11,7 @@ from packaging.utils import canonicalize_name
 from haloforge.errors import UNPARSED
 from haloforge.stages.preparing import poetry
 from haloforge.stages.preparing.tools import read_ini, read_toml, table
+from haloforge.syntax import parse_module
 from haloforge.verify.project.folders import is_installed
 
 MANIFESTS = ("pyproject.toml", "setup.py", "setup.cfg")
@@ -143,7 +144,7 @@ def _setup_arguments(path: Path) -> dict[str, list[str]]:
     """The literal arguments of the call to `setup`, each as a list of texts."""
     found = {}
     with suppress(*UNPARSED):
-        for node in ast.walk(ast.parse(path.read_bytes() if path.is_file() else b"")):
+        for node in ast.walk(parse_module(path.read_bytes() if path.is_file() else b"")):
             if isinstance(node, ast.Call) and ast.unparse(node.func).endswith("setup"):
                 for keyword in node.keywords:
                     with suppress(ValueError, TypeError):

@@ -6,6 +6,7 @@ from typing import Any
 
 from haloforge.files.rows import Row
 from haloforge.schema import Problem
+from haloforge.syntax import parse_module
 from haloforge.tasks.suites.protocol import INSTRUCT, Style
 from haloforge.verify.function.candidate import OWN_IMPORTS
 
@@ -41,7 +42,7 @@ def with_helpers(row: Row) -> str:
     """The tests, with the prompt's helpers: an answer's own could make its tests pass."""
     helpers = [
         ast.unparse(node)
-        for node in ast.parse(row["prompt"]).body
+        for node in parse_module(row["prompt"]).body
         if isinstance(node, ast.Import | ast.ImportFrom | ast.FunctionDef)
         and getattr(node, "name", "") != row["entry_point"]
     ]

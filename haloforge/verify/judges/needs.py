@@ -3,6 +3,8 @@
 import ast
 import re
 
+from haloforge.syntax import parse_module
+
 FILE_FIXTURES = {"tmp_path", "tmpdir", "tmp_path_factory", "tmpdir_factory"}
 FILE_CALLS = re.compile(
     r"open|mk[ds]temp|(?:Named)?Temporary(?:File|Directory)|(?:read|write)_(?:text|bytes)|exists"
@@ -30,7 +32,7 @@ def shares_files(test_code: str, code: str) -> bool:
     """Whether both the Python tests and the answer use the file system. Mocks are no use of it."""
     if not USES_FILES.search(code):
         return False
-    for node in ast.walk(ast.parse(test_code)):
+    for node in ast.walk(parse_module(test_code)):
         if isinstance(node, ast.arg) and node.arg in FILE_FIXTURES:
             return True
         if isinstance(node, ast.Call):

@@ -21,6 +21,7 @@ from pathlib import Path
 
 from haloforge.errors import AT_FAULT, InfraError, ProblemFaultError, unrunnable
 from haloforge.schema import Outcome, Problem
+from haloforge.syntax import PARSER_LOCK
 from haloforge.verify.box import BUSY_FACTOR
 from haloforge.verify.extract import Extracted
 from haloforge.verify.function import candidate, forms, tester
@@ -224,7 +225,8 @@ def _run(
         memory_mb=limits.memory_mb + TESTS_MEMORY_MB,
         output_kb=REPORT_KB,
     )
-    serve = script(candidate, records_in(problem.test_code or ""))
+    with PARSER_LOCK:
+        serve = script(candidate, records_in(problem.test_code or ""))
     arguments = problem.judge, problem.entry_point or "", str(cpu_s), str(reply_bytes)
     test = script(forms, *arguments, *mode)
     with ExitStack() as sandboxes, ExitStack() as pipes:

@@ -14,6 +14,7 @@ from importlib import metadata
 from haloforge.errors import ResourceError
 from haloforge.languages import LANGUAGES
 from haloforge.schema import Problem
+from haloforge.syntax import parse_module
 from haloforge.verify import toolchains
 from haloforge.verify.environment import PYTHON as PACKAGES
 from haloforge.verify.judges.tests import PACKAGES as BUNDLED
@@ -138,7 +139,7 @@ def as_project(problem: Problem) -> Problem:
     Statements outside of test functions are one more test."""
     if not problem.test_code:
         return problem
-    body = ast.parse(problem.test_code).body
+    body = parse_module(problem.test_code).body
     functions = {node.name for node in body if isinstance(node, ast.FunctionDef)}
     kept = {*dir(builtins)} - {(problem.entry_point or "").partition("(")[0]}
     text = problem.test_code

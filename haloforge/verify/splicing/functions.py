@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from haloforge.errors import UNPARSED
+from haloforge.syntax import parse_module
 
 Definition = ast.FunctionDef | ast.AsyncFunctionDef
 
@@ -32,7 +33,7 @@ def decoded(content: bytes) -> str:
 def parsed(text: str) -> ast.Module:
     """`ast.parse`, without warnings about the text. Raises one of UNPARSED."""
     with warnings.catch_warnings(action="ignore"):
-        return ast.parse(text)
+        return parse_module(text)
 
 
 @functools.lru_cache(maxsize=32)
