@@ -8,7 +8,7 @@ import ast
 import threading
 
 PARSER_LOCK = threading.RLock()
-"""Hold it to call code that also runs in sandboxes, and so uses `ast.parse` itself."""
+"""Code that also runs in sandboxes cannot import this module, so its callers hold the lock."""
 
 
 def parse_module(source: str | bytes) -> ast.Module:

@@ -12,7 +12,6 @@ other words with another solution is not found.
 
 import ast
 import re
-import warnings
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import accumulate
@@ -22,10 +21,10 @@ import numpy as np
 
 from haloforge.data.validate.words import I64, U64, Hashed, grams, words
 from haloforge.schema import UNPARSED
-from haloforge.syntax import parse_module
 from haloforge.tasks.keys import digest64
 from haloforge.verify.extract import BRACES
 from haloforge.verify.normalise import normalise
+from haloforge.verify.splicing.functions import parsed
 from haloforge.verify.toolchains import language_of
 
 GRAM = 8  # words
@@ -136,9 +135,7 @@ def forms_of(code: str, language: str | None) -> list[int]:
 def _without_docstrings(code: str) -> str:
     """Unchanged where it does not parse."""
     try:
-        with warnings.catch_warnings():
-            warnings.simplefilter("ignore")  # about invalid escapes
-            tree = parse_module(code)
+        tree = parsed(code)
     except UNPARSED:
         return code
     text = code.encode()

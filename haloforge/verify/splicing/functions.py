@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from haloforge.errors import UNPARSED
-from haloforge.syntax import parse_module
+from haloforge.syntax import PARSER_LOCK, parse_module
 
 Definition = ast.FunctionDef | ast.AsyncFunctionDef
 
@@ -32,7 +32,8 @@ def decoded(content: bytes) -> str:
 
 def parsed(text: str) -> ast.Module:
     """`ast.parse`, without warnings about the text. Raises one of UNPARSED."""
-    with warnings.catch_warnings(action="ignore"):
+    # The lock comes first, since all threads share the warning filters.
+    with PARSER_LOCK, warnings.catch_warnings(action="ignore"):
         return parse_module(text)
 
 
