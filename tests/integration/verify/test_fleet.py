@@ -14,6 +14,7 @@ from haloforge.config import load_settings
 from haloforge.errors import ResourceError
 from haloforge.groups import SAMPLES, group, judged_in
 from haloforge.placement import Fleet
+from haloforge.ray_internals import state
 from haloforge.runtime.session import Session
 from haloforge.schema import SAMPLE_SCHEMA, Outcome, Problem, Test, Verdict
 from haloforge.verify.settings import VerifySettings
@@ -84,11 +85,16 @@ def test_one_slow_program_holds_up_nobody(tmp_path):
 
 
 def test_the_fleet_grows_with_the_work(tmp_path):
+    def started_and_used(codes):
+        earlier = state.actors()
+        verdicts = list(judge(codes, scripted(tmp_path), Fleet(1, 2, 0.5)))
+        names = [row["ActorClassName"] for key, row in state.actors().items() if key not in earlier]
+        pids = {verdict.diagnostics.split()[0] for verdict in verdicts}
+        return sum("VerifierActor" in name for name in names), len(pids)
+
     (met := tmp_path / "met").mkdir()
-    codes = ["sleep 1"] * 4 + [f"meet {met} 2"] * 16
-    order = [v.diagnostics.split()[0] for v in judge(codes, scripted(tmp_path), Fleet(1, 2, 0.5))]
-    assert len(set(order)) == 2
-    assert order[0] == order[1], "it began with one"
+    assert started_and_used(["sleep 0.2"] * 4) == (1, 1)
+    assert started_and_used([f"meet {met} 2"] * 20) == (2, 2)
 
 
 def test_a_verifier_that_rests_is_kept(tmp_path):
