@@ -1,7 +1,5 @@
 """Real engines on the tiny model, and killing them at work."""
 
-import time
-
 import numpy as np
 import ray
 
@@ -38,20 +36,14 @@ def answers_by_problem(pool, requests):
 
 def kill_under_way(pool, kill, untouched):
     """Asks again for the answers `untouched` and has `kill` end the first engine, told by its pid,
-    after ten: all come, each once, as they were. How many came before that engine was back."""
+    after ten: all come, each once, as they were."""
     rows = []
-    back = None
-    meanwhile = 0
     for row in _stage(pool, len(untouched)):
         rows.append(row)
         if len(rows) == 10:
             facts = pool.facts()[0]
             assert facts["in_flight"] > 0
             kill(facts["pid"])
-            time.sleep(2)
-            back = pool.engines[0].ready.remote()
-        meanwhile += back is not None and not ray.wait([back], timeout=0)[0]
     assert sorted(row["problem_id"] for row in rows) == ASKED.problem_ids[: len(untouched)]
     assert {row["policy"] for row in rows} == {pool.policy.digest}
     assert {row["problem_id"]: row["completion"] for row in rows} == untouched
-    return meanwhile

@@ -3,14 +3,17 @@
 import os
 import tempfile
 from pathlib import Path
+from unittest.mock import patch
 
 import psutil
 import pytest
 import ray
 
 from haloforge.model.policy import Policy, resolve_policy
+from haloforge.rollout import actor
 from tests.support.builders.adapters import random_adapter
 from tests.support.engines import answers_by_problem, kill_under_way, start
+from tests.support.processes import wait_until
 
 pytestmark = pytest.mark.ray
 
@@ -22,8 +25,21 @@ def tuned(tiny_model, tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def pool(local_ray, tuned):
-    pool = start(tuned, "transformers", 2)
+def hold(tmp_path_factory):
+    """No engine starts while this file exists. One that has waited for a minute removes it."""
+    return tmp_path_factory.mktemp("engines") / "hold"
+
+
+@pytest.fixture(scope="module")
+def pool(local_ray, tuned, hold):
+    class EngineActor(actor.EngineActor):
+        def __init__(self, spec):
+            wait_until(lambda: not hold.exists(), 60)
+            hold.unlink(missing_ok=True)
+            super().__init__(spec)
+
+    with patch("haloforge.rollout.pool.EngineActor", EngineActor):
+        pool = start(tuned, "transformers", 2)
     yield pool
     pool.stop()
 
@@ -32,10 +48,15 @@ def kill(pid):
     psutil.Process(pid).kill()
 
 
-def test_the_other_goes_on_and_all_answers_come_once(pool):
+def test_the_other_goes_on_and_all_answers_come_once(pool, hold):
     untouched = answers_by_problem(pool, 40)
     assert len(untouched) == 40
-    assert kill_under_way(pool, kill, untouched) > 8, "the other engine did not go on"
+    hold.touch()
+    kill_under_way(pool, kill, untouched)
+    assert hold.exists(), "the other engine did not go on"
+    hold.unlink()
+    ray.get(pool.engines[0].ready.remote())
+    assert answers_by_problem(pool, 40) == untouched
     assert pool.restarts() == 1
 
 
