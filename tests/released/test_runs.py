@@ -20,7 +20,7 @@ from haloforge.tasks.problems import read_problems
 from haloforge.view.filters import Filter
 from haloforge.view.pages import Pages
 from haloforge.view.terminal import print_samples
-from tests.support.releases import RUNS, STOPPED_RUNS, restore
+from tests.support.releases import RELEASE_OF_RUN, RUNS, restore
 
 
 @pytest.fixture
@@ -29,10 +29,10 @@ def first(tmp_path):
     return restore("445cfa7", tmp_path)
 
 
-@pytest.fixture(params=[*RUNS, *STOPPED_RUNS])
+@pytest.fixture(params=RELEASE_OF_RUN)
 def run(request, tmp_path):
-    """Each RAFT run of 68552e3f and 1e24dd42."""
-    return restore("68552e3f" if request.param in RUNS else "1e24dd42", tmp_path) / request.param
+    """Each RAFT run of the later releases."""
+    return restore(RELEASE_OF_RUN[request.param], tmp_path) / request.param
 
 
 def samples(run, capsys, **wanted):
@@ -81,7 +81,7 @@ def test_the_report_has_the_figures_of_the_release(run):
         assert vars(found.scores[1].measures["pass@1"]) == record["held_out"]["measures"]["pass@1"]
     stopped = ("stopped", "RAFT cycle 2, sampling and judging (4 samples so far)")
     expected = stopped if run.name == "stopped" else ("finished", "")
-    if run.name in STOPPED_RUNS:
+    if run.name not in RUNS:
         assert found.status.state == "stopped" and "cycle 2" in found.status.where
     else:
         assert (found.status.state, found.status.where) == expected

@@ -4,7 +4,7 @@ import shutil
 
 from tests.support.paths import ROOT
 
-RELEASES = ("445cfa7", "68552e3f", "1e24dd42")
+RELEASES = ("445cfa7", "68552e3f", "1e24dd42", "8f5d8d83")
 FOLDER = ROOT / "tests" / "released"
 PLACEHOLDER = "RELEASED"
 """Stands for the folder in which the runs were made."""
@@ -39,6 +39,18 @@ STOPPED_RUNS = {
 }
 """The settings of the runs of 1e24dd42. Each was killed in its second cycle. Their model writes a
 program, a query or a function's body, each a third of the time."""
+FORMAT_4_RUNS = {
+    "patches": ("verify.cache=false",),
+    "episodes": ("raft.objective=grpo", "rollout.max_turns=3", "verify.cache=false"),
+    "queries": ("verify.cache=false",),
+}
+"""The settings of the runs of 8f5d8d83. Each was killed in its second cycle. Their model writes a
+right or a wrong edit or query, except that `make_agent_model` made the one for the episodes."""
+RELEASE_OF_RUN = {
+    **dict.fromkeys(RUNS, "68552e3f"),
+    **dict.fromkeys(STOPPED_RUNS, "1e24dd42"),
+    **dict.fromkeys(FORMAT_4_RUNS, "8f5d8d83"),
+}
 _SETTINGS = (
     *("rollout.engine=transformers", "rollout.dtype=float32", "rollout.max_tokens=8"),
     *("rollout.max_model_len=512", "train.dtype=fp32", "train.workers=1", "train.epochs=1"),
@@ -49,11 +61,12 @@ _SETTINGS = (
 def raft_command(folder, name, cycles):
     """The arguments that made the run `name` in `folder`, for this many cycles."""
     problems, samples = "slow" if name == "stopped" else "problems", 8
-    if name in STOPPED_RUNS:
+    if name not in RUNS:
         problems, samples = name, 16
-    words = ["raft", "train", "--model", folder / "base", "--output", folder / name]
+    model = "agent" if name == "episodes" else "base"
+    words = ["raft", "train", "--model", folder / model, "--output", folder / name]
     words += ["--prompts", folder / f"{problems}.jsonl"]
     words += ["--cycles", cycles, "--samples-per-prompt", samples]
-    for setting in (*_SETTINGS, *(RUNS | STOPPED_RUNS)[name]):
+    for setting in (*_SETTINGS, *(RUNS | STOPPED_RUNS | FORMAT_4_RUNS)[name]):
         words += ["--set", setting.format(folder)]
     return [*map(str, words)]

@@ -13,56 +13,37 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from tests.support.builders.tiny import make_scripted_model
+from tests.support.episodes import make_agent_model
 from tests.support.isolation import isolated
+from tests.support.patches import ROW, SOURCE, replace
 from tests.support.processes import wait_until
-from tests.support.releases import PLACEHOLDER, STOPPED_RUNS, raft_command
+from tests.support.releases import FORMAT_4_RUNS, PLACEHOLDER, raft_command
 from tests.support.runs import jsonl
-from tests.support.shop import write_project
 
 # These hold the paths and the hardware of this machine, and no later version reads them back.
 LEFT_OUT = shutil.ignore_patterns("logs", "tensorboard", "report.html", ".lock", "*.tmp")
-COMPLETIONS = ["print(1)\n```", "SELECT x FROM t\n```", "    return number + 1\n```"]
-FUNCTION = '''\
-def after_{0}(number):
-    """The {0} after this one."""
-    next_{0} = 1 + number
-    return next_{0}
-
-
-'''
-TEST = "def test_{0}():\n    assert (after_{0}(3), after_{0}(8)) == (4, 9)\n\n\n"
-UNITS = ("day", "week", "page", "line")
-PROJECT = {
-    "counting.py": "".join(map(FUNCTION.format, UNITS)),
-    "test_counting.py": "from counting import *\n\n\n" + "".join(map(TEST.format, UNITS)),
-}
+EDITS = [replace(SOURCE, "    return a * b", f"    return a {sign} b") for sign in "+-"]
+QUERIES = ["```sql\nSELECT x FROM t\n```", "```sql\nSELECT -x FROM t\n```"]
 
 
 def write_inputs(folder):
-    make_scripted_model(folder / "base", "```\n", COMPLETIONS)
-    make_scripted_model(folder / "teacher", "```python\npr", "int(2)\n```")
-    for name, outputs in (("short", "11111111"), ("taught", "1112")):
-        problems = [
-            {"problem_id": f"p{n}", "prompt": f"Print {output}, way {n}.", "language": "python"}
-            | {"tests": [{"stdin": "", "stdout": output}], "prelude": "import time; time.sleep(.3)"}
-            for n, output in enumerate(outputs)
-        ]
-        jsonl(folder / f"{name}.jsonl", problems)
+    make_scripted_model(folder / "base", [*EDITS, *QUERIES])
+    make_agent_model(folder / "agent")
+    bugs = [ROW | {"problem_id": f"b{n}", "prompt": f"Fix add, way {n}."} for n in range(4)]
+    jsonl(folder / "patches.jsonl", bugs)
+    jsonl(folder / "episodes.jsonl", bugs)
     (folder / "t.sql").write_text("CREATE TABLE t (x); INSERT INTO t VALUES (3), (8);\n")
     query = {"database": "t.sql", "reference": "SELECT t.x FROM t"}
     questions = [{"problem_id": f"q{n}", "prompt": f"List x, way {n}.", **query} for n in range(4)]
-    jsonl(folder / "sql.jsonl", questions)
+    jsonl(folder / "queries.jsonl", questions)
 
 
 def main(checkout, target):
-    with isolated(), TemporaryDirectory() as made, TemporaryDirectory() as sources:
+    with isolated(), TemporaryDirectory() as made:
         folder, forge = Path(made), [sys.executable, "-m", "haloforge"]
         there = {"cwd": checkout, "env": os.environ | {"PYTHONPATH": str(checkout)}}
         write_inputs(folder)
-        mine = ["data", "mine", write_project(Path(sources, "counting"), PROJECT)]
-        mine += ["--output", folder / "mined.jsonl", "--model", folder / "base"]
-        subprocess.run([*forge, *mine, "--prompt-tokens", "400"], check=True, **there)
-        for name in STOPPED_RUNS:
+        for name in FORMAT_4_RUNS:
             with subprocess.Popen([*forge, *raft_command(folder, name, 2)], **there) as driver:
                 first = folder / name / "cycle_2" / "commits" / "000001.json"
                 committed = wait_until(first.exists, 600, every=0.02)
@@ -73,8 +54,7 @@ def main(checkout, target):
                 subprocess.run([*forge, *words], stdout=file, check=True, **there)
         for path in folder.rglob("*"):
             if path.suffix in (".json", ".jsonl", ".yaml", ".md"):
-                text = path.read_text().replace(made, PLACEHOLDER)
-                path.write_text(text.replace(sources, PLACEHOLDER))
+                path.write_text(path.read_text().replace(made, PLACEHOLDER))
         shutil.copytree(folder, target, symlinks=True, ignore=LEFT_OUT, dirs_exist_ok=True)
 
 

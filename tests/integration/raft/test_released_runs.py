@@ -9,7 +9,7 @@ import pytest
 from haloforge.raft import rollouts
 from haloforge.store.layout import STATISTICS, RunFolder
 from tests.support.builders.toy import digests
-from tests.support.releases import RUNS, STOPPED_RUNS, raft_command, restore
+from tests.support.releases import FORMAT_4_RUNS, RUNS, STOPPED_RUNS, raft_command, restore
 from tests.support.runs import sample_ids
 
 pytestmark = [pytest.mark.ray, pytest.mark.compiler, pytest.mark.usefixtures("shared_ray")]
@@ -95,3 +95,15 @@ def test_a_run_of_the_third_release_resumes(tmp_path, here, name):
     if name == "taught":  # the teacher's stored completion is used again
         assert [record["selection"]["taught"] for record in later] == [1, 1]
         assert not [*run.glob("cycle_[23]/teacher/samples")]
+
+
+@pytest.mark.parametrize("name", FORMAT_4_RUNS)
+def test_a_run_of_the_fourth_release_resumes(tmp_path, here, name):
+    run = restore("8f5d8d83", tmp_path) / name
+    [released] = json.loads((run / STATISTICS).read_text())
+    first, second = resume(here, run, raft_command(tmp_path, name, 2))
+    for field in ("policy", "selection", "training"):
+        assert first[field] == released[field]
+    assert second["selection"]["samples"] == 64
+    assert second["selection"]["outcomes"].keys() == released["selection"]["outcomes"].keys()
+    assert second["training"]["steps"] > 0
