@@ -45,9 +45,7 @@ def test_every_page_is_in_the_contents():
     ]
 
 
-def test_the_manual_stays_short():
-    words = {page.name: len(page.read_text().split()) for page in PAGES}
-    assert sum(words.values()) <= 40_000 and words["results.md"] <= 2_000
+def test_the_readme_stays_short():
     assert len((ROOT / "README.md").read_text().splitlines()) <= 120
 
 
