@@ -45,6 +45,8 @@ def install(stack: str) -> list[str]:
     """The command that puts the pins of `stack` into this Python's environment."""
     pins = str(PINS / f"{stack}.txt")
     options = ["--no-deps", "--require-build-hashes", "--build-constraints", pins]
+    # With PYTHONDONTWRITEBYTECODE, every process would otherwise compile torch and Ray again.
+    options.append("--compile-bytecode")
     # The CPU build of torch is not on PyPI: take it from a folder that has it, or PyTorch's index.
     links = os.environ.get("PIP_FIND_LINKS", "")
     if stack == "cpu":

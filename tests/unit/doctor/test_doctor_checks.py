@@ -156,6 +156,16 @@ def test_python_and_packages():
     assert found.status is Status.WARNING and "(wanted ==0.1)" in found.found
 
 
+@pytest.mark.parametrize("name", ["ray", "pyarrow", "tensorboardX"])
+def test_packages_are_compared_with_the_pins(monkeypatch, name):
+    assert software.check_packages().status is Status.OK
+    real = software.installed
+    monkeypatch.setattr(software, "installed", lambda each: "99" if each == name else real(each))
+    found = software.check_packages()
+    assert found.status is Status.WARNING
+    assert f"{name} 99 (wanted =={real(name)})" in found.found
+
+
 def test_what_an_extra_pins_counts_for_that_extra(monkeypatch):
     versions = {"torch": "2.13.0+cpu"}
     monkeypatch.setattr(software, "installed", versions.get)
