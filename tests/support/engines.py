@@ -1,5 +1,8 @@
 """Real engines on the tiny model, and killing them at work."""
 
+import asyncio
+import itertools
+
 import numpy as np
 import ray
 
@@ -9,6 +12,7 @@ from haloforge.rollout.engine import Prompt
 from haloforge.rollout.pool import EnginePool
 from haloforge.rollout.settings import RolloutSettings, Sampling
 from haloforge.rollout.stage import Requests, rollout_stage
+from tests.support.processes import wait_until
 
 SAMPLING = Sampling(temperature=0.0, top_p=1.0, max_tokens=150, stop_at_fence=False)
 # fp32, so that a greedy answer is the same in every batch.
@@ -34,16 +38,36 @@ def answers_by_problem(pool, requests):
     return {row["problem_id"]: row["completion"] for row in _stage(pool, requests)}
 
 
+def _hold_requests(actor, after):
+    """Runs in the engine's process, in which all but the next `after` requests then never end."""
+    generate = actor._engine.generate
+    numbers = itertools.count()
+
+    async def held(*arguments):
+        if next(numbers) >= after:
+            while not actor._engine.dead:
+                await asyncio.sleep(0.05)
+        return await generate(*arguments)
+
+    actor._engine.generate = held
+
+
 def kill_under_way(pool, kill, untouched):
     """Asks again for the answers `untouched` and has `kill` end the first engine, told by its pid,
-    after ten: all come, each once, as they were."""
-    rows = []
-    for row in _stage(pool, len(untouched)):
-        rows.append(row)
-        if len(rows) == 10:
-            facts = pool.facts()[0]
-            assert facts["in_flight"] > 0
-            kill(facts["pid"])
+    when it has given five and works on more: all come, each once, as they were."""
+    first = pool.engines[0]
+    ray.get(first.__ray_call__.remote(_hold_requests, 5))
+    before = ray.get(first.facts.remote())
+
+    def is_held():
+        facts = ray.get(first.facts.remote())
+        return facts["finished"] == before["finished"] + 5 and facts["in_flight"] > 0
+
+    stage = _stage(pool, len(untouched))
+    rows = [next(stage)]
+    assert wait_until(is_held, 300)
+    kill(before["pid"])
+    rows += stage
     assert sorted(row["problem_id"] for row in rows) == ASKED.problem_ids[: len(untouched)]
     assert {row["policy"] for row in rows} == {pool.policy.digest}
     assert {row["problem_id"]: row["completion"] for row in rows} == untouched

@@ -8,7 +8,6 @@ import signal
 import subprocess
 import tempfile
 import textwrap
-import time
 from pathlib import Path
 
 import pytest
@@ -101,13 +100,12 @@ def test_nothing_is_left_behind(name, box):
         box.start([*PYTHON, "-c", leaver(name, marker)], {}, b"", COMPILE) as started,
     ):
         ran.append(eventually(lambda: bool(sleeping(marker))))
-        start = time.monotonic()
         result = started.wait()
         left = sleeping(marker)
     assert ran == [True], "it did not run, so nothing was shown"
     assert left == []
     assert result.exit_code == 0
-    assert time.monotonic() - start < 3.5
+    assert not result.timed_out, "the sandbox waited for the process that was left"
     alone = box.run([*PYTHON, "-c", leaver(name, marker)], {}, b"", RUN)
     assert not alone.clean  # the second line
     assert sleeping(marker) == []

@@ -10,6 +10,7 @@ import threading
 import time
 import weakref
 from io import BytesIO
+from types import SimpleNamespace
 
 import pyarrow as pa
 import pytest
@@ -149,20 +150,23 @@ def test_a_slow_answer_is_waited_for(way):
 def test_a_storage_that_is_gone_is_waited_for_once_and_for_logs_not_at_all(way, monkeypatch):
     monkeypatch.setattr(bucket, "PATIENCE_S", 3.0)
     folder = begun(RUN)
+    waits = []
+    clock = SimpleNamespace(monotonic=lambda: sum(waits), sleep=waits.append)
+    monkeypatch.setattr(bucket, "time", clock)
 
     def seconds(does):
-        began = time.monotonic()
+        began = clock.monotonic()
         with pytest.raises(InfraError, match="cannot be written"):
             does()
-        return time.monotonic() - began
+        return clock.monotonic() - began
 
     way.fails = refuses("cut", "")
     (folder / "logs").mkdir()
     (folder / "logs/raft.jsonl").write_text("{}\n")
-    assert seconds(lambda: logs_saved(folder / "logs")) < 3
+    assert seconds(lambda: logs_saved(folder / "logs")) == 0
     assert seconds(lambda: commit(folder, 1)) >= 3, "what counts is waited for all the same"
     asked = way.in_vain
-    assert seconds(lambda: commit(folder, 1)) < 1 and way.in_vain == asked
+    assert seconds(lambda: commit(folder, 1)) == 0 and way.in_vain == asked
 
 
 def test_a_run_in_google_s_storage_loses_nothing_either(google, monkeypatch, tmp_path):
@@ -189,17 +193,16 @@ def test_a_run_in_google_s_storage_loses_nothing_either(google, monkeypatch, tmp
 
 
 def test_google_s_storage_that_does_not_answer_is_not_waited_for_for_minutes(google, monkeypatch):
-    monkeypatch.setattr(bucket, "_ANSWER_S", 0.5)
     way, run = google
     folder = begun(run)
+    monkeypatch.setattr(bucket, "_ANSWER_S", 0.5)
     way.fails = lambda method, path: "hang"
-    began = time.monotonic()
     with pytest.raises(InfraError, match=r"cannot be written \(no answer in"):
         commit(folder, 1)
     monkeypatch.setattr(lease, "_LEAVE_S", 0.5)
-    for each in remote._remotes.values():
-        each.lease.leave()
-    assert time.monotonic() - began < 10
+    [mine] = remote._remotes.values()
+    mine.lease.leave()
+    assert mine.lease._keeper.is_alive(), "it waited until the storage's client gave up"
 
 
 @pytest.mark.parametrize("place", ["s3", "gs"])

@@ -60,6 +60,8 @@ class ScriptedLLM:
     keys: set[str] = field(default_factory=set)
     at_once: int = 0
     most_at_once: int = 0
+    may_answer: Callable[[str], bool] = lambda words: True
+    """A request waits until this is true for its words."""
 
     async def answer(self, request):
         body = await request.json()
@@ -72,6 +74,8 @@ class ScriptedLLM:
         self.most_at_once = max(self.most_at_once, self.at_once)
         try:
             await asyncio.sleep(self.seconds)
+            while not self.may_answer(words):
+                await asyncio.sleep(0.005)
             return await self._acted(request, words, self.script(words, time))
         finally:
             self.at_once -= 1

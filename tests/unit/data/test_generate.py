@@ -30,6 +30,7 @@ from haloforge.tasks.problems import read_problems
 from haloforge.tasks.sft import read_sft
 from tests.support.builders.generating import OWN, unsteady
 from tests.support.fakes.scripted_llm import ScriptedLLM, exercise
+from tests.support.processes import wait_until
 
 WRONG = Kind.REFERENCE, "wrong_answer"
 
@@ -68,6 +69,7 @@ def run(made):
     return kept
 
 
+@pytest.mark.slow
 def test_killed_ten_times_it_ends_as_undisturbed(tmp_path, monkeypatch):
     monkeypatch.setattr("haloforge.client.asking._FIRST_WAIT_S", 0.01)
     count = 240
@@ -85,18 +87,22 @@ def test_killed_ten_times_it_ends_as_undisturbed(tmp_path, monkeypatch):
         sent_then = {}
         counts = []
         for _ in range(10):
+            # The child cannot finish before the kill, however late that comes.
+            enough = llm.answered.total() + draw.randint(1, 15)
+            llm.may_answer = lambda _, most=enough + 5: llm.answered.total() < most
             child = os.fork()
             if not child:
                 try:
                     run(made)
                 finally:
                     os._exit(0)
-            enough = sum(llm.answered.values()) + draw.randint(0, 20)
-            while sum(llm.answered.values()) < enough:
-                time.sleep(0.01)
+            progressed = wait_until(lambda least=enough: llm.answered.total() >= least, 60, 0.01)
             time.sleep(draw.uniform(0, 0.1))
             os.kill(child, signal.SIGKILL)
             os.waitpid(child, 0)
+            assert progressed
+            llm.may_answer = lambda _: True
+            assert wait_until(lambda: not llm.at_once, 60, 0.01)
             if not made.folder.exists():
                 continue
             with Answers(made.folder) as answers:

@@ -1,5 +1,6 @@
 """An LLM that is slow, refuses, breaks off and writes halves: what is sent again."""
 
+import asyncio
 import json
 import os
 import signal
@@ -10,9 +11,11 @@ from contextlib import contextmanager
 import pytest
 from aiohttp import web
 
+from haloforge.client import asking
 from haloforge.client.answers import FILE, Answer, Answers
 from haloforge.client.asking import RequestCounts, ask
 from haloforge.client.backends import find_backend
+from haloforge.client.pace import RateLimit
 from haloforge.client.replies import pause_in
 from haloforge.console.progress import Report
 from haloforge.errors import InfraError, InputError, ResourceError
@@ -28,8 +31,22 @@ def failing_first(*acts):
         yield llm
 
 
+def called(monkeypatch, owner, name):
+    """An event that is set when this method has returned for the first time."""
+    event = threading.Event()
+    method = getattr(owner, name)
+
+    def spy(*arguments):
+        method(*arguments)
+        event.set()
+
+    monkeypatch.setattr(owner, name, spy)
+    return event
+
+
 def test_every_request_is_answered_once(tmp_path):
     with ScriptedLLM(seconds=0.05).serving() as llm:
+        llm.may_answer = lambda words: words == "words 0" or llm.most_at_once >= 4
         found, answers = asked(llm, tmp_path, 20)
     assert found == RequestCounts(answered=20)
     assert set(llm.sent.values()) == {1} and len(llm.sent) == 20
@@ -47,9 +64,31 @@ def test_what_may_pass_is_sent_again(tmp_path, act):
     assert set(llm.sent.values()) == {3}
 
 
-def test_an_answer_that_takes_too_long_is_asked_for_again(tmp_path):
-    with failing_first("slow") as llm:
-        settings = QUICK.model_copy(update={"timeout_s": 0.5})
+class SkippingLoop(asyncio.SelectorEventLoop):
+    """An event loop whose clock another thread can move forward."""
+
+    skipped_s = 0
+
+    def time(self):
+        return super().time() + self.skipped_s
+
+    def skip(self, seconds):
+        self.call_soon_threadsafe(setattr, self, "skipped_s", self.skipped_s + seconds)
+
+
+def test_an_answer_that_takes_too_long_is_asked_for_again(tmp_path, monkeypatch):
+    def silent_at_first(words, attempt):
+        if attempt:
+            return "ok"
+        runner.get_loop().skip(601)
+        return "slow"
+
+    settings = QUICK.model_copy(update={"timeout_s": 600, "in_flight": 1})
+    with (
+        asyncio.Runner(loop_factory=SkippingLoop) as runner,
+        ScriptedLLM(silent_at_first).serving() as llm,
+    ):
+        monkeypatch.setattr(asyncio, "run", runner.run)
         found, _ = asked(llm, tmp_path, 3, settings)
     assert found == RequestCounts(answered=3) and set(llm.sent.values()) == {2}
 
@@ -94,17 +133,20 @@ def test_it_stops_where_nothing_is_answered(tmp_path):
         asked(llm, tmp_path, 100)
 
 
-def test_what_is_under_way_is_paid_and_waited_for(tmp_path):
+def test_what_is_under_way_is_paid_and_waited_for(tmp_path, monkeypatch):
     """The fourth request finds the account empty while others are being answered."""
 
     class Emptied(ScriptedLLM):
         async def answer(self, request):
+            await request.read()  # so that no other request is counted after the check
             if sum(self.sent.values()) >= 4:
                 self.sent["refused"] += 1
                 return web.json_response({"error": {"message": "empty"}}, status=402)
             return await super().answer(request)
 
-    with Emptied(seconds=0.3).serving() as llm:
+    stopped = called(monkeypatch, asking._Client, "_stop")
+    with Emptied().serving() as llm:
+        llm.may_answer = lambda words: words == "words 0" or stopped.is_set()
         with pytest.raises(ResourceError, match="has no credit left"):
             asked(llm, tmp_path, 50)
         assert llm.sent["refused"] == 1 and sum(llm.answered.values()) == 4
@@ -113,25 +155,33 @@ def test_what_is_under_way_is_paid_and_waited_for(tmp_path):
 
 
 @pytest.mark.parametrize("times", [1, 2])
-def test_ctrl_c_waits_for_what_is_under_way_and_a_second_one_for_nothing(tmp_path, times):
-    def press(words, time):
-        if words == "words 7":
-            for number in range(times):
-                threading.Timer(0.3 * number, os.kill, (os.getpid(), signal.SIGINT)).start()
-            return "slow"
-        return "ok"
+def test_ctrl_c_waits_for_what_is_under_way_and_a_second_one_for_nothing(
+    tmp_path, monkeypatch, times
+):
+    interrupted = called(monkeypatch, asking._Client, "_interrupt")
+    presses = 0
 
-    llm = ScriptedLLM(press, seconds=0.05, slow_s=1)
+    def may_answer(words):
+        """Presses when four requests wait, and again when the client has noticed that."""
+        nonlocal presses
+        is_due = interrupted.is_set() if presses else len(llm.sent) == 5
+        if is_due and presses < times:
+            presses += 1
+            os.kill(os.getpid(), signal.SIGINT)
+        return words == "words 0" or (times == 1 and interrupted.is_set())
+
+    llm = ScriptedLLM(may_answer=may_answer)
     # A shell has what it starts in the background ignore it.
     before = signal.signal(signal.SIGINT, signal.default_int_handler)
     try:
         with llm.serving(), pytest.raises(KeyboardInterrupt):
-            asked(llm, tmp_path, 50)
+            # No time-out of a request may end the wait in place of the second Ctrl-C.
+            asked(llm, tmp_path, 50, QUICK.model_copy(update={"timeout_s": None}))
         assert signal.getsignal(signal.SIGINT) is signal.default_int_handler
     finally:
         signal.signal(signal.SIGINT, before)
     with Answers(tmp_path) as answers:
-        assert 8 <= sum(llm.sent.values()) == len(answers) + (times == 2) < 50
+        assert (sum(llm.sent.values()), len(answers)) == (5, 5 if times == 1 else 1)
 
 
 def test_a_pause_of_no_seconds_is_still_a_wait(tmp_path, monkeypatch):
@@ -148,12 +198,23 @@ def test_a_pause_of_no_seconds_is_still_a_wait(tmp_path, monkeypatch):
     assert found == RequestCounts(answered=1) and waits == [(0, 0.01), (0, 0.02), (0, 0.04)]
 
 
-def test_a_pause_that_is_asked_for_is_kept_by_all(tmp_path):
-    with failing_first("429") as llm:
-        llm.retry_after = "1"
-        began = time.monotonic()
-        found, _ = asked(llm, tmp_path, 4)
-    assert found == RequestCounts(answered=4) and time.monotonic() - began >= 1
+def test_a_pause_that_is_asked_for_is_kept_by_all(tmp_path, monkeypatch):
+    """One worker is refused. The other then gets its answer, and must wait with the next one."""
+    paused = called(monkeypatch, RateLimit, "pause")
+    answered_at = {}
+
+    def script(words, attempt):
+        answered_at[words, attempt] = time.monotonic()
+        return "429" if (words, attempt) == ("words 1", 0) else "ok"
+
+    def may_answer(words):
+        return {"words 1": "words 2" in llm.sent, "words 2": paused.is_set()}.get(words, True)
+
+    with ScriptedLLM(script, retry_after="0.5", may_answer=may_answer).serving() as llm:
+        found, _ = asked(llm, tmp_path, 4, QUICK.model_copy(update={"in_flight": 2}))
+    assert found == RequestCounts(answered=4)
+    for later in (("words 1", 1), ("words 3", 0)):
+        assert answered_at[later] >= answered_at["words 1", 0] + 0.5
 
 
 def test_what_a_header_asks_for():

@@ -130,16 +130,24 @@ def test_one_that_fails_is_left_out_and_that_is_said_once(where, tmp_path, monke
 @pytest.mark.parametrize("where", ["open", "log", "close"])
 def test_one_that_hangs_holds_no_run_up(where, tmp_path, monkeypatch):
     over = threading.Event()
+    returned = threading.Event()
 
     def hang():
         over.wait(60)
+        returned.set()
+
+    def join(lane, timeout_s):
+        """The time limit passes at once for the tracker that hangs, and never for the other."""
+        assert 0 <= timeout_s <= module.CLOSE_S
+        if "wandb" not in lane.name:
+            threading.Thread.join(lane)
 
     monkeypatch.setitem(backends.TRACKERS, "wandb", lambda *_: Failing(where, hang))
-    monkeypatch.setattr(module, "CLOSE_S", 1.0)
+    monkeypatch.setattr(module._Lane, "join", join)
     said = []
     tell(tmp_path, said, ["wandb", "tensorboard"])
-    assert not over.is_set()
-    assert said == ["tracker wandb: busy after 1 s; the run ends without it"]
+    assert not returned.is_set()
+    assert said == ["tracker wandb: busy after 30 s; the run ends without it"]
     assert len(points_of(tmp_path / "tensorboard")) == len(EXPECTED)
     over.set()
 

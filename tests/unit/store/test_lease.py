@@ -21,6 +21,7 @@ from haloforge.store.remote import run_folder, saved
 from haloforge.store.run import move_durably, write_atomic
 from haloforge.store.shards import committed_ids
 from tests.support.builders.results import judged
+from tests.support.processes import wait_until
 from tests.support.servers.object_storage import BUCKET, Way, environment
 from tests.support.stored_run import RUN, adapter, commit, elsewhere, stored
 
@@ -31,6 +32,7 @@ from haloforge.store.remote import run_folder
 
 lease._RENEW_S = float(sys.argv[1])
 lease._SETTLE_S = 0
+lease._LOST_AFTER = 45 / lease._RENEW_S  # renewing more often must not make it give up sooner
 run_folder({RUN!r})
 print("taken", flush=True)
 input()
@@ -64,14 +66,23 @@ def waits(monkeypatch):
 
 
 def test_two_drivers_are_not_let_in_at_once(server, store, tmp_path, monkeypatch, capsys):
+    def until_renewed(seconds):
+        before = read_lease(store)
+        assert wait_until(lambda: read_lease(store) != before, 60, every=0.05)
+
     with another_driver(server, tmp_path / "theirs", 0.2) as driver:
         with monkeypatch.context() as patch:
-            patch.setattr(lease, "_RENEW_S", 1.0)
+            patch.setattr(lease, "time", SimpleNamespace(**vars(time) | {"sleep": until_renewed}))
             with pytest.raises(InputError, match=rf"is at work here \(pid {driver.pid} "):
                 run_folder(RUN)
         capsys.readouterr()
     assert run_folder(RUN).is_dir(), "of a process that was killed here the lease is taken over"
     assert "waiting" not in capsys.readouterr().err
+
+
+def read_lease(store):
+    with store.open_input_stream(f"{BUCKET}/run/.lease") as stream:
+        return stream.read()
 
 
 def write_lease(store, beat, name="x", **more):
@@ -157,20 +168,18 @@ def test_only_the_own_lease_is_given_back(folder, store):
     [mine] = remote._remotes.values()
     write_lease(store, 1, "other")
     mine.lease.leave()
-    assert b"other" in store.open_input_stream(f"{BUCKET}/run/.lease").read()
+    assert b"other" in read_lease(store)
 
 
 def test_who_was_taken_over_is_told_by_its_renewal(store, monkeypatch):
-    monkeypatch.setattr(lease, "_RENEW_S", 0.5)
+    monkeypatch.setattr(lease, "_RENEW_S", 0.05)
+    monkeypatch.setattr(lease, "_now", lambda: 0.0)  # no renewal is late
     folder = run_folder(RUN)
     write_atomic(folder / "a.json", "1")
     [mine] = remote._remotes.values()
-    for _ in range(50):  # it may be renewing its own at that moment; whoever takes it looks again
-        write_lease(store, 1, "other")
-        time.sleep(0.6)
-        if mine.lease._lost:
-            break
-    assert mine.lease._lost
+    assert not mine.lease._lost
+    write_lease(store, 1, "other")
+    assert wait_until(lambda: mine.lease._lost, 60, every=0.01)
     with pytest.raises(InfraError, match="another driver has taken this run over"):
         writes_data(folder)
     assert {*stored(store)} == {"a.json"}
