@@ -15,7 +15,6 @@ called again, and raise a subclass of `haloforge.errors.HaloforgeError` where th
 
 import threading
 from collections.abc import Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from functools import lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeAlias, Union
@@ -78,7 +77,7 @@ def score(
     ]
     if address is not None:
         return _on_cluster(rows, address, chosen)
-    from haloforge.store.cgroups import usable_cores
+    from haloforge.verify.local import LocalPool
     from haloforge.verify.verifier import require_toolchains
 
     if chosen.own() is None:
@@ -87,8 +86,8 @@ def score(
         verifier = _verifier(chosen)
     for problem in checked:
         verifier.check(problem)
-    with ThreadPoolExecutor(usable_cores()) as pool:
-        return [Verdict(**verdict) for verdict in pool.map(verifier.verify, rows)]
+    verdicts = {row["index"]: verdict for row, verdict in LocalPool(verifier).judge(rows)}
+    return [Verdict(**verdicts[index]) for index in range(len(rows))]
 
 
 def problem_of(given: Given, entry_point: str | None = None) -> Problem:
@@ -234,7 +233,8 @@ def benchmark(
     """Measures `model` on problems (`prompts`, `samples`, `k`, ...), with intervals."""
     from haloforge.benchmark.measure import begun_in, benchmark, default_output
     from haloforge.benchmark.served import policy_to_measure
-    from haloforge.runtime.session import Session
+    from haloforge.runtime.local_session import session_without_training
+    from haloforge.runtime.small_jobs import benchmarks_locally
     from haloforge.stages.preflight import check_benchmark
     from haloforge.store.lock import let_go
     from haloforge.store.remote import leases_returned, run_folder
@@ -243,7 +243,8 @@ def benchmark(
     chosen = _settings("benchmark", config, {"model": model, **settings})
     check_benchmark(chosen)
     asked = with_long_context(chosen, [chosen])
-    with let_go(), leases_returned(), Session(asked, trains=False) as session:
+    local = benchmarks_locally(asked)
+    with let_go(), leases_returned(), session_without_training(asked, local) as session:
         folder = run_folder(str(output)) if output else None
         session.resumes = None if fresh else begun_in(folder)
         policy = policy_to_measure(session, None)

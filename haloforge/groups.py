@@ -10,7 +10,6 @@ from typing import Any
 
 import pyarrow as pa
 import ray
-import ray.data
 
 from haloforge.schema import VERDICT_SCHEMA
 

@@ -105,6 +105,8 @@ NAMES = {
     "raft.scan.Survey": "raft.scan.Scan",
     "raft.scan.read_batches": "store.reader.read_batches",
     "report.page.words.plural": "console.names.plural",
+    "runtime.judging.judge_each": "runtime.verifiers.judge_each",
+    "runtime.judging.judge_stored": "runtime.verifiers.judge_stored",
     "runtime.sampling.ProcessDiedError": "runtime.judging.ProcessDiedError",
     "runtime.sampling.judge_again": "runtime.committing.judge_again",
     "runtime.sampling.judged_rows": "runtime.judging.judged_rows",

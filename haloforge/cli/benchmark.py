@@ -214,16 +214,20 @@ def _measure(
     fresh: bool,
 ) -> "list[tuple[str | None, dict[str, Result], dict[str, Path]]]":
     """Each suite with the models' results and folders; without a suite its name is None."""
-    say_starting(settings)
+    from haloforge.runtime.small_jobs import benchmarks_locally
+
+    local = benchmarks_locally(settings, models)
+    if not local:
+        say_starting(settings)
     from haloforge.benchmark.measure import begun_in, benchmark_all, output_folders
     from haloforge.benchmark.served import policy_to_measure
-    from haloforge.runtime.session import Session
+    from haloforge.runtime.local_session import session_without_training
     from haloforge.store.remote import run_folder
     from haloforge.tasks.measured import with_long_context
 
     measured = []
     place = run_folder(output) if output else None
-    with Session(with_long_context(settings, by_suite.values()), trains=False) as session:
+    with session_without_training(with_long_context(settings, by_suite.values()), local) as session:
         session.resumes = None if fresh else begun_in(place, next(iter(by_suite)))
         policies = [policy_to_measure(session, name) for name in models or [None]]
         for suite, of_suite in by_suite.items():

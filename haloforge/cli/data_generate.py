@@ -131,10 +131,10 @@ def generate_command(
 
 @contextmanager
 def _judging(settings: "Settings") -> "Iterator[Judge]":
+    from haloforge.cli.starting import judging_session
     from haloforge.data.validate.references import judge_rows
-    from haloforge.runtime.session import Session
 
-    with Session(settings) as session:
+    with judging_session(settings) as session:
         yield partial(judge_rows, session)
 
 

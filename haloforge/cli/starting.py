@@ -1,24 +1,32 @@
 """Starts Ray for a command, if the command needs it, and says so before the slow imports."""
 
-import os
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from haloforge.console.output import to_stderr
+from haloforge.runtime.small_jobs import judges_locally
+from haloforge.runtime.small_jobs import names_cluster as names_cluster
 
 if TYPE_CHECKING:
     from haloforge.config import Settings
     from haloforge.console.progress import Report
-
-
-def names_cluster(settings: "Settings") -> bool:
-    return bool(settings.ray.address or os.environ.get("RAY_ADDRESS"))
+    from haloforge.runtime.session import Session
 
 
 def say_starting(settings: "Settings") -> None:
     """Prints the first line of a command that uses Ray."""
     to_stderr("Connecting to Ray ..." if names_cluster(settings) else "Starting Ray ...")
+
+
+def judging_session(settings: "Settings", num_samples: int = 0) -> "Session":
+    """A session in which to judge samples. It starts no Ray for a small job."""
+    local = judges_locally(settings, num_samples)
+    if not local:
+        say_starting(settings)
+    from haloforge.runtime.local_session import session_without_training
+
+    return session_without_training(settings, local)
 
 
 def needs_ray(settings: "Settings", files: Sequence[str]) -> bool:

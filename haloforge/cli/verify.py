@@ -14,6 +14,7 @@ from haloforge.cli.options import (
     shared_options,
     verifier_option,
 )
+from haloforge.cli.starting import judging_session
 from haloforge.console.names import plural
 from haloforge.console.output import json_option, show, to_stderr
 
@@ -92,7 +93,6 @@ def _samples(
     from haloforge.cli.render.tables import scores_table
     from haloforge.cli.render.trees import scores_tree
     from haloforge.console.progress import Report
-    from haloforge.runtime.session import Session
     from haloforge.stages.rescore import plan, rescore, scores
 
     rescoring = plan(settings, source, problems, output, fresh)
@@ -104,7 +104,7 @@ def _samples(
     if rescoring.complete:
         report.say(f"verify: all {rescoring.found.rows} verdicts exist already")
     else:
-        with Session(settings) as session:
+        with judging_session(settings, rescoring.found.rows) as session:
             rescore(session, rescoring)
     totals = scores(output)
     text = f"{scores_table(totals)}\nVerdicts: {output}"
@@ -118,11 +118,10 @@ def _references(
     from haloforge.cli.render.tables import proofs_table
     from haloforge.cli.render.trees import proofs_tree
     from haloforge.errors import HaloforgeError, InfraError
-    from haloforge.runtime.session import Session
     from haloforge.stages.references import check_references, plan, write_failed
 
     settings, problems = plan(settings, source, output, fresh)
-    with Session(settings) as session:
+    with judging_session(settings, len(problems)) as session:
         results = check_references(session, problems)
     lost = [result for result in results if result.lost]
     failed = [result for result in results if not result.holds and not result.lost]

@@ -17,8 +17,7 @@ class ObserveSettings(Section):
     log_level: Literal["debug", "info", "warning"] = "info"
     """Log level. `debug` also logs a line for each sample."""
     report_s: float = Field(120, ge=0)
-    """Seconds between updates of the report during a stage. With 0, it is updated only between
-    stages."""
+    """Seconds between updates of the report. With 0, it is updated after each stage and cycle."""
     trackers: list[Literal["tensorboard", "wandb", "mlflow"]] = ["tensorboard"]
     """Experiment trackers to log to. `wandb` and `mlflow` must be installed separately."""
     project: str = "haloforge"

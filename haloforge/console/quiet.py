@@ -5,12 +5,11 @@ import os
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from importlib import import_module
 from pathlib import Path
 from typing import Any
 
-from ray.data import DataContext
-
-from haloforge.ray_internals import StreamingExecutor, worker
+from haloforge.ray_internals import worker
 
 _STDERR = 2
 
@@ -41,6 +40,7 @@ def native_stderr_to(path: Path) -> Iterator[None]:
 
 def loggers_to_files() -> None:
     """Removes the terminal handlers of Ray's loggers; their log files are still written."""
+    import_module("ray.data")  # which adds its handlers
     logging.getLogger("ray").setLevel(logging.ERROR)
     logging.getLogger("ray.serve").setLevel(logging.ERROR)  # Serve logs every step to its driver
     for name in ("ray.data", "ray.train"):
@@ -54,6 +54,10 @@ def loggers_to_files() -> None:
 
 def quiet_ray_data() -> None:
     """Has Ray Data's executions in this process print no progress, and seldom count."""
+    from ray.data import DataContext
+
+    from haloforge.ray_internals import StreamingExecutor
+
     data = DataContext.get_current()
     data.enable_progress_bars = data.print_on_execution_start = False
     # Each report of a stage's metrics costs a third of a second of CPU; every 5 s is too often.

@@ -12,8 +12,9 @@ _ACCELERATOR = "accelerator_type:"  # how Ray names the resource of a kind of GP
 
 
 def environment() -> Environment:
-    """Of this machine and of the Ray cluster that the process is connected to."""
-    total = ray.cluster_resources()
+    """Of this machine and of the Ray cluster that the process is connected to, if any."""
+    total = ray.cluster_resources() if ray.is_initialized() else {}
+    nodes = ray.nodes() if ray.is_initialized() else []
     memory = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")
     return Environment(
         versions={"python": platform.python_version(), **recorded_versions()},
@@ -21,7 +22,7 @@ def environment() -> Environment:
             cpu=cpu_name(),
             cores=os.cpu_count() or 1,
             memory_gb=round(memory / 2**30, 1),
-            ray_nodes=sum(node["Alive"] for node in ray.nodes()),
+            ray_nodes=sum(node["Alive"] for node in nodes),
             ray_cpus=total.get("CPU", 0.0),
             ray_gpus=total.get("GPU", 0.0),
             accelerators=sorted(

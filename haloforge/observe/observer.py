@@ -2,6 +2,7 @@
 
 import json
 import logging
+import math
 import threading
 import time
 from collections.abc import Iterator, Mapping
@@ -9,14 +10,13 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-import ray
-
 from haloforge.config.observe import ObserveSettings
 from haloforge.console.logger import LOGGER, Throttle
 from haloforge.console.progress import Report
 from haloforge.console.secrets import redacted
 from haloforge.errors import first_line
 from haloforge.observe.activity import Activity
+from haloforge.observe.environment import environment
 from haloforge.observe.live import LiveReport
 from haloforge.observe.log import ENDED, append, attach, detach, write
 from haloforge.observe.metrics import Metrics
@@ -65,6 +65,7 @@ class Observer:
         self._over = threading.Event()
         self._watcher: threading.Thread | None = None
         self._live: LiveReport | None = None
+        self._reported_at = -math.inf
         self._trackers: Trackers | None = None
         self._lost = Throttle()
         self._faults: set[str] = set()
@@ -94,6 +95,7 @@ class Observer:
         self._metrics.tags["run"] = name
         self.stage(stage)
         self._live = LiveReport(run, self._report.say)
+        self._reported_at = -math.inf
         if "://" not in name:
             page = f"{name}/{layout.REPORT}"
             self._report.point_to(f"report: {page} (samples: halo-forge view {name})")
@@ -222,11 +224,18 @@ class Observer:
             self._trackers.cycle(f"{part} compared", values, _COMPARED.index(part))
 
     def ended(self, what: str) -> None:
-        """A stage or a cycle has ended: its report is written."""
+        """A stage or a cycle has ended: its report is written, unless the last one is recent."""
         if self._live is not None and self._begun:
             LOGGER.debug("%s has ended", what)
             self._look()
-            self._live.write()
+            self._write_report(self._live)
+
+    def _write_report(self, live: LiveReport) -> None:
+        """At most once in `report_s`, since each report takes seconds of a core from the run."""
+        now = time.monotonic()
+        if now - self._reported_at >= self._settings.report_s:
+            self._reported_at = now
+            live.write()
 
     def close(self, error: BaseException | None = None) -> None:
         """Ends the run; `error` is what stopped it, if anything did."""
@@ -243,12 +252,8 @@ class Observer:
     def _begin(self, run: Path) -> None:
         """The run was not refused: from now on it leaves files."""
         self._begun = True
-        if ray.is_initialized():
-            from haloforge.observe.environment import environment
-
-            with self._harmless("versions and hardware are not kept"):
-                path = run / layout.LOGS / layout.ENVIRONMENT
-                write(path, environment().model_dump_json() + "\n")
+        with self._harmless("versions and hardware are not kept"):
+            write(run / layout.LOGS / layout.ENVIRONMENT, environment().model_dump_json() + "\n")
         with self._harmless("trackers get nothing"):
             name = self._metrics.tags["run"]
             self._trackers = Trackers(run, name, self._settings, self._report.say)
@@ -289,13 +294,12 @@ class Observer:
             self._log.begin(self._run, stage.replace(" ", "_"), cycle)
 
     def _watch(self, over: threading.Event, live: LiveReport) -> None:
-        reported = saved_at = time.monotonic()
+        began = saved_at = time.monotonic()
         while not over.wait(self._settings.every_s):
             self._look(_LONG_S)
             now, every_s = time.monotonic(), self._settings.report_s
-            if every_s and now - reported >= every_s and self._begun:
-                reported = now
-                live.write()
+            if every_s and now - began >= every_s and self._begun:
+                self._write_report(live)
             if now - saved_at >= _SAVE_S:
                 saved_at = now
                 self._save()

@@ -232,7 +232,7 @@ def rollout_stage(
     sampling: Sampling,
     budget: Budget | None = None,
     stay: bool = False,
-) -> ray.data.Dataset:
+) -> "ray.data.Dataset":
     """Groups of samples (see `groups.py`) as they finish, one sample for each of `numbers`, or
     fewer where the `budget` is used up, of which each proxy gets an even part.
 

@@ -8,11 +8,11 @@ from pathlib import Path
 from typing import Any
 
 import pyarrow as pa
-import ray
 
 from haloforge.console.progress import Stage
-from haloforge.runtime.judging import StoredRows, Tally, judge_each
+from haloforge.runtime.judging import StoredRows, Tally
 from haloforge.runtime.session import Session
+from haloforge.runtime.verifiers import Problems, judge_each
 from haloforge.schema import Outcome, Problem, Sample
 from haloforge.store.shards import (
     ShardWriter,
@@ -22,7 +22,6 @@ from haloforge.store.shards import (
     read_judged,
     unplayed_ids,
 )
-from haloforge.verify.problems import SharedProblems
 from haloforge.verify.settings import VerifySettings
 
 COUNTED = ["sample_id", "problem_id", "index", "num_tokens"]
@@ -75,7 +74,7 @@ class SampleStore:
                 f"{self.title}: {manifest} cannot be read; its samples are regenerated"
             )
         if lost := frozenset(lost_ids(self.folder)):
-            problems = self._shared({row["problem_id"] for row in _stored(self.folder, lost)})
+            problems = self._needed({row["problem_id"] for row in _stored(self.folder, lost)})
             judge_again(self.session, self.folder, problems, self.title, self.verify)
 
     @contextmanager
@@ -96,7 +95,7 @@ class SampleStore:
         rows = {each.sample_id: each.model_dump() for each in samples if each.sample_id not in done}
         if not rows:
             return
-        problems = self._shared({row["problem_id"] for row in rows.values()})
+        problems = self._needed({row["problem_id"] for row in rows.values()})
         read: StoredRows = partial(list, [*rows.values()])
         with self.committing(len(rows)) as committer:
             for sample, verdict in judge_each(
@@ -104,22 +103,20 @@ class SampleStore:
             ):
                 committer.add(rows[sample["sample_id"]], verdict)
 
-    def _shared(self, names: set[str]) -> "ray.ObjectRef[Any]":
+    def _needed(self, names: set[str]) -> dict[str, Problem]:
         """Verifiers get only the problems that they need, since tests may take gigabytes."""
-        needed = {name: self.problems[name] for name in names if name in self.problems}
-        return ray.put(SharedProblems(needed))
+        return {name: self.problems[name] for name in names if name in self.problems}
 
 
 def judge_again(
     session: Session,
     folder: Path,
-    problems: "ray.ObjectRef[Any]",
+    problems: Problems,
     title: str,
     verify: VerifySettings,
 ) -> None:
     """Judges the samples in `folder` again whose verdict is an infrastructure error, and replaces
-    that. Those that fail again wait for the next time. `problems` refers to a dict of problems by
-    id. Raises what `judge_each` does."""
+    that. Those that fail again wait for the next time. Raises what `judge_each` does."""
     ids = lost_ids(folder) - unplayed_ids(folder)
     if not ids:
         return

@@ -2,7 +2,7 @@
 
 from collections import Counter, deque
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -22,8 +22,9 @@ from haloforge.rollout.stage import Done, Requests
 from haloforge.runtime.committing import Committer, SampleStore
 from haloforge.runtime.judging import ProcessDiedError, cause_of, counted
 from haloforge.runtime.session import Session
+from haloforge.runtime.verifiers import RayVerifiers
 from haloforge.schema.sample import EndReason
-from haloforge.verify.pool import NoVerifierError, VerifierDispatch, VerifierPool
+from haloforge.verify.pool import NoVerifierError, VerifierDispatch
 from haloforge.verify.problems import SharedProblems
 from haloforge.verify.settings import VerifySettings
 
@@ -37,21 +38,11 @@ def episode_setup(session: Session, sampling: Sampling, system: str | None) -> E
     return EpisodeSetup(sampling.episodes, system, custom)
 
 
-@contextmanager
 def episode_verifiers(
     session: Session, verify: VerifySettings, episodes: int
-) -> Iterator[list[ActorHandle]]:
-    """The run's persistent verifiers, or new ones. An error ends them, and so their workspaces."""
-    pool = session.verifier_pool
-    if pool is None or pool.settings != verify:
-        pool = VerifierPool(verify, episodes, session.settings.rollout.episodes_per_verifier)
-    try:
-        yield pool.verifiers(session.fleet, verify.own()).actors
-    except BaseException:
-        pool.stop()
-        raise
-    if pool is not session.verifier_pool:
-        pool.stop()
+) -> AbstractContextManager[list[ActorHandle]]:
+    """`RayVerifiers.for_episodes` as a function."""
+    return RayVerifiers(session, verify).for_episodes(episodes)
 
 
 @dataclass

@@ -2,12 +2,9 @@
 
 import re
 from collections.abc import Callable, Iterable, Iterator
-from functools import partial
-from itertools import islice
 from typing import Any, TypeVar
 
 import ray
-import ray.data
 from ray.exceptions import (
     NodeDiedError,
     ObjectLostError,
@@ -29,7 +26,6 @@ from haloforge.verify.own_sources import OwnSource
 from haloforge.verify.pool import NoVerifierError, Verifiers
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.stage import verify_stage
-from haloforge.verify.stored import StoredSamples
 
 PASS_ROWS = 100_000
 """The most rows of one execution of a data set: Ray Data keeps some kilobytes for each block until
@@ -47,64 +43,6 @@ StoredRows = Callable[[], Iterable[dict[str, Any]]]
 
 class ProcessDiedError(InfraError):
     """A process of Ray Data or a node died, which ended the stage; nothing committed is lost."""
-
-
-def judge_stored(
-    session: Session,
-    title: str,
-    settings: VerifySettings,
-    problems: "ray.ObjectRef[Any]",
-    left: Callable[[], int],
-    rows: Callable[[], StoredRows],
-) -> JudgedRows:
-    """Stored samples with their verdicts, until none is `left`; `rows` returns the reader of each
-    pass. A sample may come twice where a process died. Raises what `in_passes` and `judged_rows`
-    do, ResourceError where no node may verify."""
-
-    def judged() -> JudgedRows:
-        fleet = session.fleet
-        stored = StoredSamples(rows(), fleet.max_actors)
-        samples, pool = stored.dataset(), session.verifier_pool
-        if pool and pool.settings == settings:  # they hold the CPUs that new ones would need
-            staying = pool.verifiers(fleet, settings.own())
-            tables = judged_tables(settings, fleet, samples, problems, title, staying=staying)
-            judging = rows_in(tables)
-        else:
-            judging = judged_rows(settings, fleet, samples, problems, title, session=session)
-        for each in judging:
-            stored.judged()
-            yield each
-
-    return in_passes(session, title, left, judged)
-
-
-def judge_each(
-    session: Session,
-    title: str,
-    settings: VerifySettings,
-    problems: "ray.ObjectRef[Any]",
-    rows: StoredRows,
-    total: int,
-    done: Iterable[str] = (),
-) -> JudgedRows:
-    """Each of the `total` samples that `rows` reads, once, without those whose ids are `done`.
-    Raises what `judge_stored` does."""
-    judged = set(done)
-    for sample, verdict in judge_stored(
-        session,
-        title,
-        settings,
-        problems,
-        lambda: total - len(judged),
-        lambda: partial(_without, frozenset(judged), rows),
-    ):
-        if sample["sample_id"] not in judged:
-            judged.add(sample["sample_id"])
-            yield sample, verdict
-
-
-def _without(done: frozenset[str], rows: StoredRows) -> Iterator[dict[str, Any]]:
-    return islice((row for row in rows() if row["sample_id"] not in done), PASS_ROWS)
 
 
 def in_passes(

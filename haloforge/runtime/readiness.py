@@ -1,15 +1,12 @@
 """Checks before sampling that every verifier node can judge problems with files or libraries."""
 
-from collections.abc import Iterable, Sequence
-
-import ray
-from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 
 from haloforge.errors import CONSTANT_RESULT, InfraError, InputError
 from haloforge.languages import LANGUAGES
-from haloforge.rollout.pool import call
-from haloforge.runtime.each_node import alive_nodes
 from haloforge.runtime.session import Session
+from haloforge.runtime.verifiers import verifiers_of
 from haloforge.schema import Outcome, Problem
 from haloforge.tasks.task import Task
 from haloforge.verify.project.commands import split_variables
@@ -38,19 +35,12 @@ def check_judges(session: Session, problems: Sequence[Problem]) -> None:
     references = [*by_id.values()][:REFERENCES]
     edited = [each for each in problems if Task(each).judge.applies_edits]
     session.report.detail("checking the verifiers' toolchains, libraries and references ...")
-    task = ray.remote(num_cpus=0, name="check the verifier")(_check_node)
-    nodes = [node for node in alive_nodes() if node["Resources"].get(settings.resource or "CPU")]
-    checks = [
-        task.options(
-            scheduling_strategy=NodeAffinitySchedulingStrategy(node["NodeID"], soft=True)
-        ).remote(
-            settings,
-            [*kinds, *languages.values(), *edited[index :: len(nodes)]],
-            [] if index else references,
-        )
-        for index, node in enumerate(nodes)
-    ]
-    for warning in filter(None, call(checks, "the check of the verifiers stopped")):
+
+    def check_for(index: int, num_nodes: int) -> Callable[[], str | None]:
+        checked = [*kinds, *languages.values(), *edited[index::num_nodes]]
+        return partial(_check_node, settings, checked, [] if index else references)
+
+    for warning in filter(None, verifiers_of(session, settings).check_nodes(check_for)):
         session.report.warn(warning)
 
 

@@ -30,6 +30,7 @@ from haloforge.runtime.judging import counted, in_passes
 from haloforge.runtime.prompts import encode_prompts, require_context
 from haloforge.runtime.recovery import require_nodes, surviving_node_loss
 from haloforge.runtime.session import Session
+from haloforge.runtime.verifiers import RayVerifiers
 from haloforge.schema import Problem, Repair
 from haloforge.store.layout import ENGINE_RESTARTS, EVAL
 from haloforge.store.repairs import later_attempts
@@ -170,9 +171,9 @@ def _sample_missing(store: SampleStore, draw: Draw, requests: Requests, done: Do
 
     def judged() -> JudgedTables:
         most = pass_requests(pool)
-        fleet, custom, persistent = session.fleet, verify.own(), None
-        if session.verifier_pool and session.verifier_pool.settings == verify:
-            persistent = session.verifier_pool.verifiers(fleet, custom)
+        fleet = session.fleet
+        persistent = RayVerifiers(session, verify).persistent(fleet)
+        if persistent:
             fleet = replace(fleet, min_actors=len(persistent.actors))
         return Pass(
             title=title,
@@ -184,7 +185,7 @@ def _sample_missing(store: SampleStore, draw: Draw, requests: Requests, done: Do
             problems=store.problems,
             verify=verify,
             fleet=fleet,
-            own=custom,
+            own=verify.own(),
             staying=persistent,
         ).judged(counted(session, fleet))
 

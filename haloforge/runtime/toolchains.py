@@ -1,17 +1,17 @@
 """Whether this machine has the compilers that problems need."""
 
-import os
 from collections.abc import Iterable
 
 from haloforge.config import Settings
 from haloforge.languages import LANGUAGES
+from haloforge.runtime.small_jobs import names_cluster
 from haloforge.schema import Problem
 from haloforge.verify.verifier import Verifier, require_toolchains
 
 
 def check_problems(settings: Settings, problems: Iterable[Problem]) -> None:
     """Raises what `require_toolchains` raises, where this machine judges with toolchains."""
-    if settings.ray.address or os.environ.get("RAY_ADDRESS") or settings.verify.own():
+    if names_cluster(settings) or settings.verify.own():
         return
     require_toolchains(settings.verify, problems := [*problems])
     # Verifiers prove every toolchain. These fail most often, so they do it before Ray starts too.

@@ -8,7 +8,6 @@ import threading
 import time
 from typing import Self
 
-from haloforge.ray_internals import StreamingExecutor
 from haloforge.runtime.each_node import alive_nodes
 
 PATIENCE_S = 60.0
@@ -42,6 +41,8 @@ class NodeWatch:
         self._came_at = time.monotonic()
 
     def _watch(self) -> None:
+        from haloforge.ray_internals import StreamingExecutor  # small jobs import no Ray Data
+
         # Includes executors whose thread has ended: one of their blocks may be what is missing.
         executors: set[StreamingExecutor] = set()
         while not self._over.wait(_CHECK_S):

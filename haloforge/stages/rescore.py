@@ -14,13 +14,13 @@ from typing import Any
 
 import pyarrow as pa
 import pyarrow.parquet as pq
-import ray
 
 from haloforge.config import Settings
 from haloforge.errors import InputError
-from haloforge.runtime.judging import Tally, judge_each
+from haloforge.runtime.judging import Tally
 from haloforge.runtime.session import Session
 from haloforge.runtime.toolchains import check_problems
+from haloforge.runtime.verifiers import judge_each
 from haloforge.schema import UNSCORED, VERDICT_SCHEMA, Outcome, Problem, Verdict
 from haloforge.store import shards
 from haloforge.store.layout import COMMITS, SAMPLES, VERDICTS
@@ -32,7 +32,6 @@ from haloforge.tasks.measured import read_source
 from haloforge.tasks.problems import begun_with, earlier_readings, prompts_digest
 from haloforge.tasks.samples import Scan, read_samples, scan
 from haloforge.tasks.sql_protocols import evaluators_of
-from haloforge.verify.problems import SharedProblems
 
 IDENTITY = b"haloforge"
 """The key in the Parquet file's metadata for what its verdicts were made from."""
@@ -140,8 +139,7 @@ def judge_all(
 ) -> dict[str, Verdict]:
     """The verdicts of `samples`, rows of STORED_SCHEMA, by sample id; `problems` are by id."""
     verify, rows = session.settings.verify, partial(iter, samples)
-    shared = ray.put(SharedProblems(problems))
-    judged = judge_each(session, stage_name, verify, shared, rows, len(samples))
+    judged = judge_each(session, stage_name, verify, problems, rows, len(samples))
     verdicts = {}
     with session.report.stage(stage_name, len(samples), unit) as stage:
         for sample, verdict in judged:
@@ -154,7 +152,7 @@ def _judge(session: Session, rescoring: Rescoring, done: set[str]) -> None:
     scanned, known = rescoring.found, rescoring.problems
     # Rows may hold their problems; one of each kind is enough to look for toolchains.
     kinds = {problem.problem_id: problem for problem in scanned.kinds.values()}
-    problems = ray.put(SharedProblems({**(known or {}), **kinds}))
+    problems = {**(known or {}), **kinds}
     ids = None if known is None else frozenset(known)
     judged = bytearray(scanned.rows)  # by position; each pass gets it anew
     rows = partial(read_samples, rescoring.source.resolve(), ids, judged)

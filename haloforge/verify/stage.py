@@ -11,8 +11,6 @@ from typing import Any
 
 import pyarrow as pa
 import ray
-import ray.data
-from ray.data import ActorPoolStrategy
 
 from haloforge.groups import judged_group, samples_of
 from haloforge.placement import Fleet
@@ -55,7 +53,7 @@ def verify_stage(
         batch_size=None,
         batch_format="pyarrow",
         fn_constructor_args=(settings, problems_ref, own or settings.own(), stage),
-        compute=ActorPoolStrategy(
+        compute=ray.data.ActorPoolStrategy(
             min_size=fleet.min_actors,
             max_size=fleet.max_actors,
             max_tasks_in_flight_per_actor=IN_FLIGHT,

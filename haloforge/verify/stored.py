@@ -8,7 +8,6 @@ from typing import Any
 
 import pyarrow as pa
 import ray
-import ray.data
 
 from haloforge.groups import group
 from haloforge.ray_internals import buffer_blocks

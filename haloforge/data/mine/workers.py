@@ -2,14 +2,13 @@
 
 import json
 from collections.abc import Callable, Generator, Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor, as_completed
 from contextlib import ExitStack, closing, suppress
 from pathlib import Path
 from typing import Any, Self
 
 from haloforge.config import Settings
 from haloforge.console.progress import Report
-from haloforge.store.cgroups import usable_cores
+from haloforge.verify.local import LocalPool
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import Verifier
 
@@ -25,7 +24,7 @@ class Workers:
 
     def __init__(self, settings: Settings, report: Report, journal: Path) -> None:
         self.report, self._settings, self._journal = report, settings, journal
-        self._verifier: Verifier | None = None
+        self._pool: LocalPool | None = None
         self._with_ray = False
         self._closing = ExitStack()
         self._done: dict[str, Any] = {}
@@ -75,16 +74,11 @@ class Workers:
         return {key: self._done[key] for key in jobs}
 
     def _on_threads(self, step: Step, jobs: Jobs) -> Generator[tuple[str, Any], None, None]:
-        verifier = self._verifier = self._verifier or Verifier(self._settings.verify, {})
-        pool = ThreadPoolExecutor(self._settings.verify.actors or usable_cores())
-        try:
-            keys = {pool.submit(step, verifier, *arguments): key for key, arguments in jobs.items()}
-            yield from ((keys[future], future.result()) for future in as_completed(keys))
-        except BaseException:
-            pool.shutdown(wait=False, cancel_futures=True)
-            verifier.close()  # or the process would wait for the tests that still run
-            raise
-        pool.shutdown()
+        if self._pool is None:
+            self._pool = LocalPool(Verifier(self._settings.verify, {}))
+            self._closing.callback(self._pool.close)
+        verifier = self._pool.verifier
+        yield from self._pool.map(lambda key: step(verifier, *jobs[key]), jobs)
 
     def _on_ray(self, step: Step, jobs: Jobs) -> Generator[tuple[str, Any], None, None]:
         import ray

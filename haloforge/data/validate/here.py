@@ -1,15 +1,14 @@
 """Validates small files in this process, without Ray."""
 
-from collections import deque
 from collections.abc import Iterable, Iterator
-from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import closing
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, TypeAlias, Union
 
 from haloforge.config import Settings
 from haloforge.console.progress import Report
 from haloforge.model.bases import Base
-from haloforge.store.cgroups import usable_cores
+from haloforge.verify.local import LocalPool
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import Verifier
 
@@ -35,13 +34,5 @@ AnySession: TypeAlias = Union["Session", Here]
 
 def judge_here(settings: VerifySettings, samples: Iterable[Row]) -> Iterator[tuple[Row, Row]]:
     """Each sample with its verdict, from a thread for each core."""
-    verifier, threads = Verifier(settings, {}), usable_cores()
-    waiting: deque[tuple[Row, Future[Row]]] = deque()
-    with ThreadPoolExecutor(threads) as pool:
-        for sample in samples:
-            waiting.append((sample, pool.submit(verifier.verify, sample)))
-            if len(waiting) > 2 * threads:
-                first, verdict = waiting.popleft()
-                yield first, verdict.result()
-        for sample, verdict in waiting:
-            yield sample, verdict.result()
+    with closing(LocalPool(Verifier(settings, {}))) as pool:
+        yield from pool.judge(samples)

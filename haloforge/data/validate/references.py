@@ -67,16 +67,12 @@ def judge_each(
     def verdicts() -> Iterator[tuple[dict[str, Any], dict[str, Any]]]:
         if isinstance(session, Here):
             return judge_here(settings, samples(counts > 0))
-        import ray  # takes seconds
-
-        from haloforge.runtime import judging
+        from haloforge.runtime import judging, verifiers  # which import Ray
 
         def rows() -> judging.StoredRows:
             return partial(samples, _first(left > 0, counts, judging.PASS_ROWS))
 
-        return judging.judge_stored(
-            session, title, settings, ray.put({}), lambda: int(left.sum()), rows
-        )
+        return verifiers.judge_stored(session, title, settings, {}, lambda: int(left.sum()), rows)
 
     with session.report.stage(title, total, unit) as stage:
         for sample, verdict in verdicts():

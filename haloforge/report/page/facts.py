@@ -122,6 +122,8 @@ def _hardware(hardware: Mapping[str, Any]) -> str:
     if not hardware:
         return ""
     machine = f"{hardware['cpu']}, {hardware['cores']} cores, {hardware['memory_gb']:g} GB"
+    if not hardware["ray_nodes"]:
+        return f"{machine}; without Ray"
     cluster = f"{plural(hardware['ray_nodes'], 'node')}, {hardware['ray_cpus']:g} CPUs"
     gpus = f"{hardware['ray_gpus']:g} GPUs {' '.join(hardware['accelerators'])}".strip()
     return f"{machine}; Ray: {cluster}, {gpus}"

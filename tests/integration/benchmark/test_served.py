@@ -8,7 +8,7 @@ from aiohttp import web
 from tests.support.fakes.scripted_llm import ScriptedLLM, completion
 from tests.support.runs import jsonl
 
-pytestmark = [pytest.mark.ray, pytest.mark.compiler, pytest.mark.usefixtures("shared_ray")]
+pytestmark = pytest.mark.compiler
 PROBLEMS = [
     {"problem_id": f"p{n}", "prompt": f"Print {n}", "language": "python"}
     | {"tests": [{"stdin": "", "stdout": str(n)}], "stop": ["###"] * (n == 3)}

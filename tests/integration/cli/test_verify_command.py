@@ -14,7 +14,7 @@ from haloforge.schema import VERDICT_SCHEMA
 from haloforge.stages.rescore import plan, rescore, scores
 from haloforge.tasks.problems import choose_problems
 from tests.support.processes import wait_until
-from tests.support.runs import jsonl
+from tests.support.runs import halo_forge, jsonl
 
 pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 TESTS = [{"stdin": "1 2\n", "stdout": "3\n"}]
@@ -130,18 +130,29 @@ def test_stored_samples_are_scored_in_their_order(local_ray, tmp_path, monkeypat
     assert "verify.verifier: was not set, is now gcc" in other.stderr
     assert (tmp_path / "verdicts.parquet").read_bytes() == before
 
+    monkeypatch.setenv("HALOFORGE_CACHE", str(tmp_path / "empty"))
+    local = halo_forge("verify", *wanted, "--output", "local.parquet", cwd=tmp_path)
+    assert local.returncode == 0 and "Ray" not in local.stderr, local.stderr
+    times = [name for name in table.column_names if name.endswith("_ms")]
+    same = pq.read_table(tmp_path / "local.parquet").drop_columns(times)
+    assert same.equals(table.drop_columns(times), check_metadata=True)
 
-def test_stopped_half_way_it_goes_on(local_ray, tmp_path, monkeypatch, here):
-    """Parquet in; what was judged before the stop is not judged again, and all is in order."""
+
+@pytest.mark.parametrize("begins_on_ray", [True, False])
+def test_stopped_half_way_it_goes_on(local_ray, tmp_path, begins_on_ray):
+    """Parquet in; what was judged before the stop is not judged again, and all is in order.
+    A job that began on Ray ends without it, and the other way round."""
     rows = [
         {**ADD, "sample_id": f"s{n}", "completion": f"```python\nimport time;time.sleep(.4)#{n}```"}
         for n in range(100)
     ]
     pq.write_table(pa.Table.from_pylist(rows), tmp_path / "samples.parquet")
-    arguments = ("--input", "samples.parquet", "--output", "v.parquet", "--address", local_ray)
-    arguments += ("--set", "verify.cache=false")
+    arguments = ("--input", "samples.parquet", "--output", "v.parquet")
+    arguments += ("--set", "verify.cache=false", "--set", "verify.actors=2")
+    on_ray = (*arguments, "--address", local_ray)
+    first, second = (on_ray, arguments) if begins_on_ray else (arguments, on_ray)
     with subprocess.Popen(
-        [sys.executable, "-m", "haloforge", "verify", *arguments],
+        [sys.executable, "-m", "haloforge", "verify", *first],
         cwd=tmp_path,
         stderr=subprocess.PIPE,
         text=True,
@@ -159,8 +170,8 @@ def test_stopped_half_way_it_goes_on(local_ray, tmp_path, monkeypatch, here):
     }
     assert 0 < len(judged) < 100
 
-    monkeypatch.chdir(tmp_path)
-    done = here("verify", *arguments)
+    done = halo_forge("verify", *second, cwd=tmp_path)
+    assert ("Ray dashboard" in done.stderr) != begins_on_ray, done.stderr
     assert done.returncode == 0, done.stderr
     verdicts = pq.read_table(tmp_path / "v.parquet").to_pylist()
     assert [verdict["sample_id"] for verdict in verdicts] == [f"s{n}" for n in range(100)]

@@ -102,7 +102,7 @@ def test_the_function_starts_engines_with_that_room(tmp_path, monkeypatch):
         raise InputError(f"room for {settings.rollout.max_model_len} tokens")
 
     rows.write(tmp_path / "test.jsonl", rows.livecodebench("2024-05-01"))
-    monkeypatch.setattr("haloforge.runtime.session.Session", session)
+    monkeypatch.setattr("haloforge.runtime.local_session.Session", session)
     with pytest.raises(InputError, match="room for 8192 tokens"):
         haloforge.benchmark(prompts="suite/livecodebench", data_dir=tmp_path)
 

@@ -211,7 +211,9 @@ def test_the_command_measures_several_models_and_compares_them(tmp_path, samplin
 
     session = sampling.session
     session.policy = policy
-    monkeypatch.setattr("haloforge.runtime.session.Session", lambda _, trains: nullcontext(session))
+    monkeypatch.setattr(
+        "haloforge.runtime.local_session.Session", lambda _, trains: nullcontext(session)
+    )
     names = ("smollm2-135m", "mine/first", "mine/second")
     models = [part for name in names for part in ("--model", name)]
     run = CliRunner().invoke(

@@ -134,7 +134,7 @@ def test_what_was_under_way_where_a_process_died_is_judged_again(tmp_path, monke
             yield sample, {"outcome": outcome, "diagnostics": "", "problem_id": "p"}
 
     monkeypatch.setattr(judging, "PASS_ROWS", 4)
-    monkeypatch.setattr(judging, "StoredSamples", Stored)
+    monkeypatch.setattr("haloforge.runtime.verifiers.StoredSamples", Stored)
     monkeypatch.setattr(judging, "judged_rows", judged_rows)
     monkeypatch.setattr("ray.put", lambda value: value)
     session = FakeSession()

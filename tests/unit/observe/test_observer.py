@@ -166,7 +166,7 @@ def test_a_pipeline_is_one_run_with_a_log_a_stage(tmp_path, pages):
     watching.close()
     names = {path.name for path in (tmp_path / "p" / "logs").iterdir()}
     stages = {"benchmark_base.jsonl", "raft.jsonl"}
-    assert names == {*stages, "activity.jsonl", "trackers.json", "state.json"}
+    assert names == {*stages, "activity.jsonl", "environment.json", "trackers.json", "state.json"}
     for path, told in zip(sorted(stages), ("benchmark base", "raft"), strict=True):
         (line,) = lines_of(tmp_path / "p" / "logs" / path)
         assert (line["stage"], line["message"]) == (told.replace(" ", "_"), f"in {told}")
@@ -322,6 +322,15 @@ def test_the_report_is_written_meanwhile(tmp_path, pages):
     with watching.phase("train"):
         assert wait_until(lambda: pages[0].written >= 2, 30)
     watching.close()
+
+
+@pytest.mark.parametrize("report_s, reports", [(3600, 1), (0, 3)])
+def test_quick_stages_share_a_report(tmp_path, pages, report_s, reports):
+    watching, _ = observer(trackers=[], report_s=report_s)
+    with watching.run(tmp_path, "raft", {}), watching.phase("train"):
+        for cycle in range(3):
+            watching.ended(f"cycle {cycle}")
+    assert pages[0].written == reports and pages[0].closed
 
 
 def test_what_is_told_of_a_run_is_no_part_of_it(tmp_path, pages):

@@ -42,7 +42,7 @@ def again(tmp_path, monkeypatch):
                     raise ProcessDiedError("toy stopped: a process died")
                 yield row, stored(ROWS[row["index"]]._replace(outcome=None), 1)[1]
 
-        monkeypatch.setattr(judging, "StoredSamples", Stored)
+        monkeypatch.setattr("haloforge.runtime.verifiers.StoredSamples", Stored)
         monkeypatch.setattr(judging, "judged_rows", judged)
         session = FakeSession()
         nothing = None

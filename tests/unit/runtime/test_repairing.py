@@ -39,7 +39,6 @@ class Machine:
             engines=lambda policy: pool,
         )
         stand_ins = {
-            "ray": SimpleNamespace(put=lambda value: value),
             "opened_reasoning": lambda tokenizer: "",
             "render_prompt": lambda tokenizer, turns, start: [turns[-1]["content"]],
             "judge_each": self.judged_again,
@@ -48,7 +47,7 @@ class Machine:
             module = next(each for each in (prompts, committing, chat) if hasattr(each, name))
             monkeypatch.setattr(module, name, value)
         for name, value in {
-            "ray": stand_ins["ray"],
+            "ray": SimpleNamespace(put=lambda value: value),
             "rollout_stage": lambda numbers, pool, requests, *others, stay: (numbers, requests),
             "judged_tables": self.judged,
         }.items():

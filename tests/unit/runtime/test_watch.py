@@ -33,7 +33,7 @@ class Execution(threading.Thread):
 @pytest.fixture
 def judged(monkeypatch):
     """What `judged_tables` brings while CPUs go as these do, and nothing comes for so long."""
-    monkeypatch.setattr(watch, "StreamingExecutor", Execution)
+    monkeypatch.setattr("haloforge.ray_internals.StreamingExecutor", Execution)
     monkeypatch.setattr(watch, "PATIENCE_S", 0.2)
     monkeypatch.setattr(watch, "_CHECK_S", 0.05)
 

@@ -1,0 +1,36 @@
+"""A session for small jobs, which starts no Ray."""
+
+import signal
+import threading
+from typing import Self
+
+from haloforge.config import Settings
+from haloforge.placement import Fleet, Placement, fleet
+from haloforge.runtime.session import Session
+from haloforge.store.cgroups import usable_cores
+
+
+class LocalSession(Session):
+    """Has the report and the observer of any session, but no engines or trainers. Its samples are
+    judged by threads of this process."""
+
+    def __enter__(self) -> Self:
+        if threading.current_thread() is threading.main_thread():
+            handler = signal.signal(signal.SIGTERM, signal.default_int_handler)
+            self._closing.callback(signal.signal, signal.SIGTERM, handler or signal.SIG_DFL)
+        self._closing.enter_context(self.report.open())
+        return self
+
+    @property
+    def fleet(self) -> Fleet:
+        return fleet(self.settings.ray.num_cpus or usable_cores(), self.settings.verify)
+
+    @property
+    def placement(self) -> Placement:
+        raise RuntimeError("a local session has no engines or trainers")
+
+
+def session_without_training(settings: Settings, local: bool) -> Session:
+    """A session for judging or measuring; `small_jobs` decides whether it is `local`."""
+    kind = LocalSession if local else Session
+    return kind(settings, trains=False)

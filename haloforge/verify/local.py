@@ -1,0 +1,58 @@
+"""Judges on this machine's cores, without Ray."""
+
+from collections.abc import Callable, Generator, Iterable
+from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
+from itertools import islice
+from typing import Any, TypeVar
+
+from haloforge.store.cgroups import usable_cores
+from haloforge.verify.verifier import Verifier
+
+Row = dict[str, Any]
+_Job = TypeVar("_Job")
+_Result = TypeVar("_Result")
+_CLOSE_AGAIN_S = 0.1
+
+
+class LocalPool:
+    """Threads that share one verifier. Programs run in sandboxes, so the threads mostly wait."""
+
+    def __init__(self, verifier: Verifier, num_threads: int | None = None) -> None:
+        settings = verifier.settings
+        self.verifier = verifier
+        self._num_threads = num_threads or settings.actors or settings.max_actors or usable_cores()
+        self._unfinished: set[Future[Any]] = set()
+
+    def judge(self, samples: Iterable[Row]) -> Generator[tuple[Row, Row], None, None]:
+        """Yields each sample with its verdict, in the order in which they finish."""
+        return self.map(self.verifier.verify, samples)
+
+    def map(
+        self, function: Callable[[_Job], _Result], jobs: Iterable[_Job]
+    ) -> Generator[tuple[_Job, _Result], None, None]:
+        """Yields each job with its result, in the order in which they finish. It reads at most two
+        jobs ahead for each thread."""
+        remaining = iter(jobs)
+        submitted: dict[Future[_Result], _Job] = {}
+        threads = ThreadPoolExecutor(self._num_threads, thread_name_prefix="verifier")
+        try:
+            while True:
+                for job in islice(remaining, 2 * self._num_threads - len(submitted)):
+                    future = threads.submit(function, job)
+                    submitted[future] = job
+                    self._unfinished.add(future)
+                    future.add_done_callback(self._unfinished.discard)
+                if not submitted:
+                    return
+                for future in wait(submitted, return_when=FIRST_COMPLETED).done:
+                    yield submitted.pop(future), future.result()
+        finally:
+            threads.shutdown(wait=False, cancel_futures=True)
+
+    def close(self) -> None:
+        """Drops the waiting jobs, and ends the running programs."""
+        running = [future for future in self._unfinished.copy() if not future.cancel()]
+        # A verifier tries a program again if its sandbox is lost, so closing once is not enough.
+        while wait(running, timeout=_CLOSE_AGAIN_S).not_done:
+            self.verifier.close()
+        self.verifier.close()
