@@ -23,6 +23,7 @@ from haloforge.console.output import to_stderr
 from haloforge.console.sanitize import visible
 from haloforge.console.secrets import redacted
 from haloforge.errors import HaloforgeError, InfraError, ResourceError, first_line
+from haloforge.process import limit_spinning, rare_collections
 
 EPILOG = (
     "Run `halo-forge COMMAND --help` for a command's options and an example. Give any setting in a "
@@ -125,8 +126,12 @@ def main() -> None:
     """Runs the command line; expected failures are one line and an exit code that is not 0."""
     _quiet_libraries()
     bypass_proxies()
+    limit_spinning()
+    # A stray call to Ray in a job without one must fail, and not start a Ray that has no token.
+    os.environ.setdefault("RAY_ENABLE_AUTO_CONNECT", "0")
     try:
-        cli(standalone_mode=False)
+        with rare_collections():
+            cli(standalone_mode=False)
     except click.exceptions.NoArgsIsHelpError as error:
         click.echo(error.format_message())
         sys.exit(0)

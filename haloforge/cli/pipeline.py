@@ -66,6 +66,7 @@ def demo_command(fresh: bool, as_json: bool, **options: Any) -> None:
     from haloforge.config import RECIPES
 
     options["rollout__kv_cache_gb"] = 1  # on a GPU vLLM would want nearly all of it
+    options["rollout__max_num_seqs"] = 192  # completions are short, so all of a stage fit at once
     settings = settings_of(RECIPES / "demo.yaml", **options)
     _introduce_demo(settings)
     _run(settings, fresh, as_json)

@@ -13,7 +13,7 @@ from haloforge.raft.policies import Policies
 from haloforge.raft.reporting import report_step
 from haloforge.raft.statistics import Statistics
 from haloforge.raft.teaching import compare_teacher
-from haloforge.runtime.staying import staying_workers
+from haloforge.runtime.staying import staying_workers, warm_trainers
 from haloforge.runtime.update import is_trained
 from haloforge.store.layout import CycleFolder, RunFolder
 from haloforge.store.shards import sampled_by
@@ -24,7 +24,8 @@ from haloforge.train.objectives import Grpo, find_objective
 def running(run: Opened, start: Policy) -> Iterator["ActiveRun"]:
     """Starts the run's log and its persistent workers, and evaluates the `start` policy."""
     session = run.session
-    with session.observer.run(run.output, "raft", session.settings.model_dump(mode="json")):
+    config = session.settings.model_dump(mode="json")
+    with session.observer.run(run.output, "raft", config), warm_trainers(session):
         active = ActiveRun(run, start)
         if run.rules.teacher:
             with session.observer.phase("teacher"):

@@ -16,6 +16,7 @@ from haloforge.errors import InfraError, ResourceError
 from haloforge.model.places import base_on_this_node, delete_copies, on_this_node
 from haloforge.model.policy import Policy
 from haloforge.model.probe import PolicyCheck
+from haloforge.process import limit_spinning, rare_collections
 from haloforge.ray_internals import state
 from haloforge.rollout.engine import Engine, EngineSpec, Prompt, Turn, engine_kind
 from haloforge.rollout.merged import prepare
@@ -36,6 +37,7 @@ class EngineActor:
     """
 
     def __init__(self, spec: EngineSpec) -> None:
+        limit_spinning()
         self._spec = spec
         self._engine: Engine | None = None
         self._policy = self._checked = ""
@@ -243,7 +245,8 @@ class EngineActor:
             node_engines=place[1] if place else None,
         )
         try:
-            self._engine = _build(kind, spec)
+            with rare_collections():
+                self._engine = _build(kind, spec)
         except ResourceError as error:
             if _was_restarted():  # resources may be free at the next restart; Ray limits these
                 _die(str(error))

@@ -7,7 +7,6 @@ has read or starts deletes copies without a lock.
 
 import asyncio
 import fcntl
-import importlib.util
 import os
 import shutil
 import tempfile
@@ -36,13 +35,9 @@ async def weights_of(policy: Policy, computed: str = "bfloat16") -> AsyncIterato
 
 
 def prepare() -> None:
-    """Deletes the merged copies that killed engines left, and imports what merging needs, so that
-    the first swap is as fast as others."""
+    """Deletes the merged copies that killed engines left."""
     with suppress(BlockingIOError):  # another engine is merging, and has deleted them
         _clear(fcntl.LOCK_NB)
-    for package in ("peft", "transformers", "deepspeed"):  # the last is needed to save a model
-        if importlib.util.find_spec(package):
-            importlib.import_module(package)
 
 
 def _merged(policy: Policy, reading: ExitStack, fp32: bool) -> Path:

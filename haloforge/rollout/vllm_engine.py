@@ -4,15 +4,17 @@ import asyncio
 import math
 import os
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
+from pathlib import Path
 from typing import Any
 from uuid import uuid4
 
 from haloforge.errors import InfraError, ResourceError, first_line
-from haloforge.model.architecture import text_values
+from haloforge.model.architecture import config_in, text_values
 from haloforge.model.layout import as_stored, tensor_files
 from haloforge.model.policy import Policy
 from haloforge.model.tokenizer import tokenizer_folder
+from haloforge.process import cpu_worker_variables
 from haloforge.ray_internals import get_system_memory
 from haloforge.rollout.cpu_norms import CPU_NORMS
 from haloforge.rollout.cpu_sampler import CPU_ENGINE_VARIABLE
@@ -63,6 +65,8 @@ class VllmEngine(Engine):
         from vllm.usage.usage_lib import UsageContext
         from vllm.v1.engine.async_llm import AsyncLLM
 
+        if on_cpu:
+            _register_architecture(spec.base.path)
         arguments = AsyncEngineArgs(
             **given,
             tokenizer=str(tokenizer_folder(spec.base.path, spec.base.digest)),
@@ -245,7 +249,8 @@ class VllmEngine(Engine):
         await self._llm.wake_up()
 
     async def stop(self) -> None:
-        self._llm.shutdown()
+        # On a CPU the engine holds only memory, and its interpreter takes seconds to end by itself.
+        self._llm.shutdown(timeout=0 if self._on_cpu else None)
 
 
 async def prompt_logprobs(llm: Any, token_ids: list[int], adapter: Any) -> list[float]:
@@ -259,6 +264,17 @@ async def prompt_logprobs(llm: Any, token_ids: list[int], adapter: Any) -> list[
     output, *_ = [each async for each in outputs]
     by_position = zip(token_ids[1:], output.prompt_logprobs[1:], strict=True)
     return [by_token[token].logprob for token, by_token in by_position]
+
+
+def _register_architecture(model: Path) -> None:
+    """Imports vLLM's class for the model in this process. On a machine's first run, vLLM would
+    inspect it in a new process, to keep CUDA out of this one. That takes a third of the start."""
+    from vllm import ModelRegistry
+
+    for name in config_in(model).get("architectures") or ():
+        if name in ModelRegistry.models:
+            with suppress(ImportError):  # vLLM reports it when it loads the model
+                ModelRegistry.register_model(name, ModelRegistry.models[name].load_model_cls())
 
 
 def pinned_bytes(weights: float, node_memory: float) -> float:
@@ -284,6 +300,7 @@ def prepare_process(cores: Sequence[int] | None, keep_pinned: bool = False) -> N
         # again, which is half of a start on two cores.
         os.environ["VLLM_ENABLE_V1_MULTIPROCESSING"] = "0"
         os.environ["OMP_NUM_THREADS"] = str(len(cores))
+        os.environ.update(cpu_worker_variables())
         # By default vLLM leaves a core idle.
         os.environ["VLLM_CPU_OMP_THREADS_BIND"] = ",".join(map(str, cores))
         os.environ[CPU_ENGINE_VARIABLE] = "1"

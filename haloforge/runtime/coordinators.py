@@ -68,7 +68,9 @@ class Pass:
         names = self.requests.problems(self.numbers)
         needed = ray.put(SharedProblems({name: self.problems[name] for name in names}))
         asked = self.numbers, self.pool, self.requests, self.sampling, self.budget
-        sampled = rollout_stage(*asked, stay=self.staying is not None)
+        # One idle process costs little, and saves the next pass from importing Ray Data again.
+        keeps_proxies = self.staying is not None or len(self.pool.engines) == 1
+        sampled = rollout_stage(*asked, stay=keeps_proxies)
         yield from judged_tables(
             self.verify, self.fleet, sampled, needed, self.title, worked, self.own, self.staying
         )

@@ -140,11 +140,16 @@ def _patched_ray(session: str) -> Iterator[None]:
     """Changes what `ray.init` has no options for.
 
     It would take 127.0.0.1 for an address that other machines can reach. Its agent would want a
-    port that another Ray may have, its metrics would be open to everyone, its autoscaler has
-    nothing to do, and its long session names leave little room in the paths of sockets.
+    port that another Ray may have, its metrics would be open to everyone, its autoscaler and its
+    log monitor have nothing to do, and its long session names leave little room in the paths of
+    sockets.
     """
     parameters = partial(
-        parameter.RayParams, session_name=session, dashboard_agent_listen_port=0, no_monitor=True
+        parameter.RayParams,
+        session_name=session,
+        dashboard_agent_listen_port=0,
+        no_monitor=True,
+        include_log_monitor=False,
     )
     changes: list[tuple[Any, str, Any]] = [
         (ray_constants, "ENABLE_RAY_CLUSTER", False),

@@ -205,7 +205,8 @@ class Session:
             place = replace(place, gpus_per_trainer=1.0)  # or Ray would put two on one GPU
         if not self.engine_starts and self.trainer_pool is None:
             place = replace(place, trainer_nodes=())  # SFT alone may share the cluster
-        if self._trainers_persist and self.trainer_pool is not None:
+        pool = self.trainer_pool
+        if pool and (self._trainers_persist or pool.warm) and not place.trainers_stay:
             place = place.with_persistent_trainers()
         engines = self._pool.alive() if self._pool is not None else 0
         self._nodes.room_for_trainers(replace(place, engines=engines))
@@ -356,8 +357,9 @@ class Session:
 
     def _start_engines(self, policy: Policy) -> EnginePool:
         place, base, (rollout, reason) = self.placement, policy.base, self._swap(policy)
-        if self.trainer_pool and not self.settings.raft.overlap:
-            self.trainer_pool.stop()  # trainers that began without engines may be in their places
+        trainers = None if self.settings.raft.overlap else self.trainer_pool
+        if trainers and not trainers.is_unloaded:
+            trainers.stop()  # trainers that began without engines may be in their places
         self.check_memory(policy, "engines")
         if reason:
             self.report.say(f"engines: {reason}")
@@ -367,6 +369,10 @@ class Session:
         self._lora_rank = max(self.settings.train.lora.rank, policy.lora_rank, self.expected_rank)
         stop_ids = end_of_turn_ids(self.tokenizer(base))
         self._trainers_persist = self._nodes.trainers_persist(place, policy)
+        if trainers and trainers.warm:  # an engine uses only one core while it starts
+            from haloforge.train.trainer import start_early  # imports torch
+
+            start_early(trainers, self.settings.train, self.room_for_trainers().cpus_per_trainer)
         try:
             left = self._left_to_trainers(policy)
             pool = EnginePool.start(base, rollout, stop_ids, place, self._lora_rank, left)

@@ -1,4 +1,4 @@
-"""Keeps trainers and verifiers through the cycles of a run."""
+"""Keeps trainers and verifiers through the stages and cycles of a run."""
 
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
@@ -8,6 +8,22 @@ from haloforge.runtime.each_node import alive_nodes
 from haloforge.runtime.session import Session
 from haloforge.train.pool import TrainerPool
 from haloforge.verify.pool import VerifierPool
+
+
+@contextmanager
+def warm_trainers(session: Session) -> Iterator[None]:
+    """In this block the trainers' processes start together with the engines, and serve every
+    training. This applies to the CPUs of a private Ray, for which no other job can be waiting."""
+    if session.trainer_pool or not session.private or session.placement.gpus_per_trainer:
+        yield
+        return
+    pool = TrainerPool(stays=False, warm=True)
+    session.trainer_pool = pool
+    try:
+        yield
+    finally:
+        session.trainer_pool = None
+        pool.stop()
 
 
 @contextmanager
@@ -24,8 +40,8 @@ def staying_workers(session: Session, samples: int) -> Iterator[None]:
             episodes = session.settings.rollout.episodes_per_verifier
             session.verifier_pool = VerifierPool(session.settings.verify, samples, episodes)
             stack.callback(session.verifier_pool.stop)
-        stays = can_persist(place, session.settings)
-        session.trainer_pool = TrainerPool(stays, rests=place.engines_sleep)
+        session.trainer_pool = session.trainer_pool or TrainerPool(rests=place.engines_sleep)
+        session.trainer_pool.stays = can_persist(place, session.settings)
         stack.callback(session.trainer_pool.stop)
         yield
         session.trainer_pool.finish_saving()

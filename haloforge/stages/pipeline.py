@@ -17,6 +17,7 @@ from haloforge.raft.cycle import raft
 from haloforge.raft.held_out import best_policy
 from haloforge.raft.lengths import fitting_problems
 from haloforge.runtime.session import Session
+from haloforge.runtime.staying import warm_trainers
 from haloforge.stages.preflight import check_pipeline
 from haloforge.stages.sft import check_lengths, read_inputs, sft
 from haloforge.store.clock import StageTimer
@@ -70,12 +71,13 @@ def pipeline(settings: Settings, fresh: bool = False) -> dict[str, Result]:
                 f"benchmark {name}", lambda: benchmark(session, policy, folder, like=first)
             )
 
-        results = {"base": measured("base", base)}
-        tuned = base
-        if not skipped:
-            tuned = clock.time("sft", lambda: sft(session, base, output / "sft"))
-            results["sft"] = measured("sft", tuned)
-        final = clock.time("raft", lambda: raft(session, tuned, output / "raft"))
+        with warm_trainers(session):
+            results = {"base": measured("base", base)}
+            tuned = base
+            if not skipped:
+                tuned = clock.time("sft", lambda: sft(session, base, output / "sft"))
+                results["sft"] = measured("sft", tuned)
+            final = clock.time("raft", lambda: raft(session, tuned, output / "raft"))
         if settings.raft.eval_prompts:
             final = best_policy(output / "raft", tuned)
         last = output / "benchmark" / "raft"

@@ -13,12 +13,14 @@ import ray
 from ray.exceptions import RayError
 
 from haloforge.errors import InfraError
+from haloforge.process import rare_collections
 from haloforge.ray_internals import ControllerCallback, placement_group_handle
 
 
 def run_worker(config: dict[str, Any]) -> None:
     """Runs `train_worker` in a worker's process."""
-    from haloforge.train.loop import train_worker
+    with rare_collections():
+        from haloforge.train.loop import train_worker
 
     train_worker(config)
 

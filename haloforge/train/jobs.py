@@ -29,6 +29,7 @@ class TrainJob:
     With `moments` the optimizer continues from that state, and its last state is sent too. If it
     `rests`, the worker then leaves its GPU to an engine until the next job. If it
     `defers_moments`, workers that have not been restarted send the state only in a `MomentsJob`.
+    If it `unloads`, the worker then frees the model, and the next job loads its own.
     """
 
     run: str
@@ -48,6 +49,7 @@ class TrainJob:
     moments: Moments | None = None
     rests: bool = False
     defers_moments: bool = False
+    unloads: bool = False
 
 
 @dataclass(frozen=True)

@@ -6,6 +6,7 @@ import time
 from collections.abc import Iterator
 from dataclasses import asdict, replace
 from datetime import timedelta
+from importlib import import_module
 from pathlib import Path
 from typing import Any
 
@@ -60,6 +61,7 @@ def train_worker(config: dict[str, Any]) -> None:
         ray.get(progress.started.remote())
     _output_to_log_file(rank)
     choose_accelerator()
+    import_module("haloforge.train.engine")  # now, since the first job may come much later
     # For the groups that DeepSpeed makes: NCCL would end them after ten minutes.
     timeout = timedelta(seconds=config.get("timeout_s", PATIENCE_S))
     torch.distributed.distributed_c10d.default_pg_nccl_timeout = timeout
@@ -143,14 +145,18 @@ class _Worker:
         folders = here(base), adapter and here(adapter)
         return Resident(*folders, self._settings, job.deepspeed, job.probe, teacher)
 
-    def run(self) -> Resident:
-        """Trains, and tells the driver when all ranks are ready for the next job."""
+    def run(self) -> Resident | None:
+        """Trains, and tells the driver when all ranks are ready for the next job. Returns the
+        policy, unless it was unloaded."""
         if self._train():
             if self._job.rests:
                 self._resident.rest()
             self._sum(0.0)
             if self._rank == 0:
                 ray.get(self._job.progress.finish.remote())
+        if self._job.unloads:
+            self._resident.destroy()
+            return None
         return self._resident
 
     def _train(self) -> bool:

@@ -18,6 +18,7 @@ from ray.train.torch import TorchTrainer
 
 from haloforge.errors import HaloforgeError, InfraError, ResourceError, first_line
 from haloforge.model.architecture import causal_config, config_in
+from haloforge.process import cpu_worker_variables
 from haloforge.ray_internals import PlacementGroupCleanerCallback
 from haloforge.store.layout import OPTIMIZER
 from haloforge.train.controller import AbortWithoutProgress, NoRestartAfterEnd, run_worker
@@ -33,8 +34,6 @@ from haloforge.train.stalls import collective_timeout_s
 POLL_S = 0.25
 START_ATTEMPTS = 10  # of one minute each, Ray Train's time-out for the placement of workers
 _STOP_S, _SILENT_S = 30.0, 60.0
-# With small pages, a step on a CPU spends a tenth of its time on page faults for its activations.
-_HUGE_PAGES = {"THP_MEM_ALLOC_ENABLE": os.environ.get("THP_MEM_ALLOC_ENABLE", "1")}
 _READ_AT_EACH_STEP = {"learning_rate", "batch_size", "micro_batch_tokens", "epochs"}
 
 Watcher = Callable[[Sequence[Event], int], None]
@@ -48,10 +47,14 @@ class TrainerPool:
     Each job also names its start as files. Workers that have died load those, and so do new
     workers, which replace these if a job does not start from the result of the last one. A job
     without `moments` starts with a new optimizer.
+
+    A `warm` pool is for CPUs. Its processes can start early, and if it does not stay, they still
+    wait for the next job, without a model. That saves their imports.
     """
 
-    def __init__(self, stays: bool = True, rests: bool = False) -> None:
+    def __init__(self, stays: bool = True, rests: bool = False, warm: bool = False) -> None:
         self.stays, self._rests = stays, rests
+        self.warm = warm
         self._run: _Run | None = None
         self._holds: Any = None
         self._saver: threading.Thread | None = None
@@ -70,6 +73,15 @@ class TrainerPool:
         """Whether workers hold some memory of GPUs that engines use."""
         return self.is_running and self._rests
 
+    @property
+    def is_unloaded(self) -> bool:
+        """Whether workers are waiting without a model."""
+        return self._run is not None and not self._run.has_model
+
+    def start(self, scaling: ScalingConfig, max_restarts: int) -> None:
+        """Starts workers on CPUs in the background, unless some are running."""
+        self._run = self._run or _Run(scaling, max_restarts, PATIENCE_S)
+
     def run(self, job: TrainJob, scaling: ScalingConfig, folder: Path, watch: Watcher) -> None:
         """Returns when the files of the finished `job` are in `folder`. Raises as `train` does."""
         self.finish_saving()
@@ -79,16 +91,29 @@ class TrainerPool:
                 # A new run after a death, so that each job has all of `train.max_restarts`.
                 if died := self._run.has_lost_workers():
                     watch([], 1)
-                if died or self._holds != _state(job, scaling, *start):
+                if self._run.has_model:
+                    fits = self._holds == _state(job, scaling, *start)
+                else:
+                    fits = self._run.started_with == (scaling, job.settings.max_restarts)
+                if died or not fits:
                     self.stop()
-            run = self._run = self._run or _Run(scaling, job, folder)
-            rests, defers = self.stays and self._rests, self.stays and job.defers_moments
-            run.train(replace(job, rests=rests, defers_moments=defers), folder, watch)
+            if self._run is None:
+                timeout_s = _timeout_s(job) if scaling.use_gpu else PATIENCE_S
+                self._run = _Run(scaling, job.settings.max_restarts, timeout_s)
+            run = self._run
+            job = replace(
+                job,
+                rests=self.stays and self._rests,
+                defers_moments=self.stays and job.defers_moments,
+                unloads=self.warm and not self.stays,
+            )
+            run.has_model = not job.unloads
+            run.train(job, folder, watch)
             self._holds = _state(job, scaling, folder, folder / OPTIMIZER)
         except BaseException:
             self.stop()
             raise
-        if run.restarts or not self.stays:
+        if run.restarts or not (self.stays or self.warm):
             self.stop()
 
     def save_moments_later(self, steps: int, folder: Path, keep: Callable[[], None]) -> None:
@@ -178,15 +203,16 @@ class _Run:
     """A run of Ray Train in a thread: `fit` blocks, and in the main thread it would replace the
     handler of SIGINT for good."""
 
-    def __init__(self, scaling: ScalingConfig, job: TrainJob, folder: Path) -> None:
+    def __init__(self, scaling: ScalingConfig, max_restarts: int, timeout_s: int) -> None:
         # Preempted workers are restarted like any others that died: no watcher is needed.
         os.environ.setdefault("RAY_TRAIN_ENABLE_PREEMPTION_WATCHER", "0")
         self.restarts = 0
-        self._progress = start_progress(folder)
+        self.has_model = False
+        self.started_with = scaling, max_restarts
         self._storage = TemporaryDirectory(prefix="haloforge-ray-train-")
         self._errors: list[Exception] = []
-        max_restarts = job.settings.max_restarts
-        timeout_s = _timeout_s(job) if scaling.use_gpu else PATIENCE_S
+        self._progress = start_progress(Path(self._storage.name))  # each job names its own folder
+        variables = {} if scaling.use_gpu else cpu_worker_variables()
         trainer = _Trainer(
             run_worker,
             train_loop_config={"progress": self._progress, "timeout_s": timeout_s},
@@ -204,7 +230,7 @@ class _Run:
                     max_preemption_failures=max_restarts,
                 ),
                 logging_config=LoggingConfig(log_level="CRITICAL"),
-                worker_runtime_env={"env_vars": {} if scaling.use_gpu else _HUGE_PAGES},
+                worker_runtime_env={"env_vars": variables},
             ),
         )
 

@@ -1,5 +1,6 @@
 """The policy that a worker holds, from one training to the next."""
 
+import ctypes
 import gc
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -104,7 +105,9 @@ class Resident:
         for weight in self.engine.module.parameters():
             vars(weight).clear()
         del self.engine
+        self.teacher = None
         _free_memory()
+        ctypes.CDLL(None).malloc_trim(0)  # glibc would keep the memory of small tensors
 
 
 def _free_memory() -> None:

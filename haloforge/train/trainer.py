@@ -207,6 +207,11 @@ def train(
     )
 
 
+def start_early(pool: TrainerPool, settings: TrainSettings, cpus_per_worker: float) -> None:
+    """Starts the workers that `train` will need on CPUs, without waiting for them."""
+    pool.start(_scaling(settings, cpus_per_worker, gpus_per_worker=0), settings.max_restarts)
+
+
 def _run_digest(output: Path, *parts: Any) -> str:
     """A digest of `parts`, all that determines the weights, so that no other checkpoint is resumed;
     and of `output`, as several runs may share a place of checkpoints."""

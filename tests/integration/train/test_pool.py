@@ -13,7 +13,7 @@ from haloforge.train.moments import Moments
 from haloforge.train.pool import TrainerPool
 from haloforge.train.record import Record
 from haloforge.train.settings import LoraSettings, TrainSettings
-from haloforge.train.trainer import train
+from haloforge.train.trainer import start_early, train
 from tests.support.processes import family, living, names, wait_until
 from tests.support.trained import assert_same, losses, wait_for_free_cpus, weights
 
@@ -167,3 +167,28 @@ def test_a_deferred_state_arrives_later_and_stays_due_if_the_workers_die(
             moments = Moments.read(state)
         assert is_due(state) == (step == 2) != state.exists()
     assert seen[0] & seen[1] & seen[2]
+
+
+@pytest.mark.parametrize("zero_stage", [0, 3])
+def test_warm_workers_start_early_and_train_as_new_ones_do(tiny_model, tmp_path, zero_stage):
+    settings, cpus, threads = how(dtype="fp32", zero_stage=zero_stage)
+    pool = TrainerPool(stays=False, warm=True)
+
+    def trained(name, adapter):
+        output = tmp_path / name
+        return train(group(0), tiny_model, adapter, output, settings, cpus, threads, pool=pool)
+
+    assert wait_until(lambda: not workers(), 30)
+    try:
+        start_early(pool, settings, cpus)
+        assert wait_until(workers, 300)
+        [early] = workers()
+        first = trained("first", None)
+        second = trained("second", first.path)
+        assert workers() == {early} and pool.is_unloaded
+        psutil.Process(early).kill()
+        restarted = trained("restarted", first.path)
+    finally:
+        pool.stop()
+    assert (second.restarts, restarted.restarts) == (0, 1)
+    assert_same(weights(second.path), weights(restarted.path), 1e-9)
