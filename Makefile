@@ -24,7 +24,7 @@ endif
 # anew.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: venv sandbox model libraries servers demo demo-full demo-seeds study test test-quick test-all test-share test-families test-real-model test-gpu test-gpu-cluster test-gpu-pins lint docs perf chaos soak clean requirements
+.PHONY: venv sandbox model libraries servers demo demo-full demo-seeds study test test-slow test-quick test-all test-share test-families test-real-model test-gpu test-gpu-cluster test-gpu-pins lint docs perf chaos soak clean requirements
 
 venv: $(STAMP)
 
@@ -93,10 +93,14 @@ PYTEST = $(BIN)/python -m pytest -n $(WORKERS) --dist loadfile --no-loadscope-re
 FILES = files=$$($(BIN)/python -m tests.tools.shares $(1)) && $(PYTEST) $$files
 
 test: $(TOOLS) sandbox model
-	$(call FILES,all e2e unit released)
+	$(call FILES,all e2e unit released) -m "not slow"
+
+# What `test` leaves out of those folders, such as the killed pipeline with vLLM.
+test-slow: $(TOOLS) sandbox model
+	$(PYTEST) -m slow $$(grep -rlF mark.slow --include="test_*.py" tests/e2e tests/unit tests/released)
 
 test-quick: $(TOOLS) sandbox model
-	$(call FILES,quick)
+	$(call FILES,quick) -m "not slow"
 
 # All the rest.
 test-all: $(TOOLS) sandbox model libraries servers

@@ -7,11 +7,13 @@ import pyarrow.fs as pafs
 import pytest
 from hypothesis import HealthCheck, settings
 
+from haloforge.process import limit_spinning
 from haloforge.store import lease, remote
 from haloforge.store.layout import IDENTITY
 from haloforge.store.remote import run_folder
 from haloforge.store.run import write_atomic
 from tests.support.builders.tiny import RIGHT_ANSWER, make_scripted_model, make_tiny_model
+from tests.support.forks import fork_server
 from tests.support.isolation import isolated
 from tests.support.servers.object_storage import BUCKET, environment, s3_server
 from tests.support.stored_run import RUN
@@ -24,10 +26,15 @@ settings.register_profile(
 settings.load_profile("same")
 _seconds = Counter()
 gc.set_threshold(50_000)  # frequent collections are a sixth of the time of imports
+limit_spinning()  # before a test file imports torch
 
 
 def pytest_addoption(parser):
     parser.addoption("--record-durations", action="store_true", help="Update tests/durations.json.")
+
+
+def pytest_collection_finish():
+    gc.freeze()  # or each `gc.collect()` would search all that was imported
 
 
 def pytest_runtest_logreport(report):
@@ -35,6 +42,7 @@ def pytest_runtest_logreport(report):
 
 
 def pytest_sessionfinish(session):
+    gc.unfreeze()  # or Triton would report its objects as leaked
     if session.config.getoption("record_durations") and not hasattr(session.config, "workerinput"):
         record(dict(_seconds))
 
@@ -84,3 +92,10 @@ def folder(store):
     made = run_folder(RUN)
     write_atomic(made / IDENTITY, "{}\n")
     return made
+
+
+@pytest.fixture(scope="session")
+def forks():
+    """The environment variables that make Ray's workers forks; see `tests/support/forks/`."""
+    with fork_server() as variables:
+        yield variables

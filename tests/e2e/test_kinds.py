@@ -5,15 +5,20 @@ model writes the same completions.
 """
 
 import json
+import os
 from collections import defaultdict
+from contextlib import chdir
 from itertools import compress
 from typing import get_args
+from unittest.mock import patch
 
 import pyarrow.parquet as pq
 import pytest
+from click.testing import CliRunner
 
 from haloforge.benchmark.measure import benchmark
 from haloforge.benchmark.served import policy_to_measure
+from haloforge.cli.main import cli
 from haloforge.config import load_settings
 from haloforge.raft.cycle import raft
 from haloforge.raft.select import select
@@ -42,7 +47,7 @@ from tests.support.builders.kinds import (
     row_of,
 )
 from tests.support.fakes.scripted_llm import ScriptedLLM
-from tests.support.runs import halo_forge, jsonl
+from tests.support.runs import jsonl
 from tests.support.shop import write_project
 
 pytestmark = [pytest.mark.ray, pytest.mark.compiler]
@@ -55,8 +60,9 @@ def inputs(tmp_path_factory):
     folder = tmp_path_factory.mktemp("kinds")
     make_model_of_cases(folder / "model")
     write_project(folder / "week", MINED_PROJECT)
-    done = halo_forge("data", "mine", "week", "--output=mined.jsonl", "--model=model", cwd=folder)
-    assert done.returncode == 0, done.stderr
+    with chdir(folder):
+        done = CliRunner().invoke(cli, "data mine week --output=mined.jsonl --model=model")
+    assert done.exit_code == 0, done
     mined = json.loads((folder / "mined.jsonl").read_text()) | {"problem_id": "mined"}
     rows = {name: row_of(name) for name in CASES} | {"mined": mined}
     jsonl(folder / "all.jsonl", rows.values())
@@ -70,7 +76,7 @@ def problems(inputs):
 
 
 @pytest.fixture(scope="module")
-def runs(inputs, problems):
+def runs(inputs, problems, forks):
     flags = {
         "rollout": {"engine": "transformers", "dtype": "float32", "max_tokens": 8},
         "train": {"workers": 1, "dtype": "fp32", "schedule": "constant"},
@@ -89,7 +95,11 @@ def runs(inputs, problems):
     def write(prompt):
         return case_in(prompt).replies[server.answered[prompt]]
 
-    with Session(settings) as session, ScriptedLLM(write=write).serving() as server:
+    with (
+        patch.dict(os.environ, forks),
+        Session(settings) as session,
+        ScriptedLLM(write=write).serving() as server,
+    ):
         benchmark(session, policy_to_measure(session, server.url), inputs / "served/cycle_1")
         raft(session, session.policy(str(inputs / "model")), inputs / "local")
     rules = load_settings().raft

@@ -9,7 +9,6 @@ import pytest
 
 from haloforge.cli import main as command
 from tests.support import boxes
-from tests.support.forks import fork_server
 from tests.support.servers.local_cluster import local_cluster
 
 
@@ -99,12 +98,6 @@ def here(capsys):
         return done
 
     return run
-
-
-@pytest.fixture(scope="session")
-def forks():
-    with fork_server() as variables:
-        yield variables
 
 
 @pytest.fixture(scope="module", autouse=True)

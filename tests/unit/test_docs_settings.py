@@ -64,6 +64,7 @@ def test_every_recipe_is_listed():
     assert sorted(listed) == sorted(path.stem for path in RECIPES.glob("*.yaml"))
 
 
+@pytest.mark.slow
 def test_the_cpp_tutorial_fits_the_gpus_that_it_names(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     recipe = Path("recipe/cpp-qwen")

@@ -156,7 +156,7 @@ def asked():
         def log_message(self, *_): ...
 
     with ThreadingHTTPServer(("127.0.0.1", 0), Closed) as server:
-        threading.Thread(target=server.serve_forever, daemon=True).start()
+        threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
         yield f"http://me:pass-word@127.0.0.1:{server.server_port}", told
         server.shutdown()
 

@@ -17,10 +17,11 @@ from haloforge.model.bases import files_digest
 REVISION = "0123456789abcdef0123456789abcdef01234567"
 EARLIER = "76543210fedcba9876543210fedcba9876543210"
 RESOLVE = """
-import json, sys
+import json, sys, time
 from haloforge.errors import HaloforgeError
 from haloforge.model.bases import resolve_base
 from haloforge.model.names import check_model
+time.sleep = lambda seconds: None  # the client pauses before each retry
 for name in sys.argv[1:]:
     try:
         if name.startswith("check "):
@@ -104,7 +105,7 @@ def resolved(tmp_path_factory):
             (folder / model / name).parent.mkdir(parents=True, exist_ok=True)
             (folder / model / name).write_text(f'{{"a": "{name}", "model_type": "llama"}}')
     server = ThreadingHTTPServer(("127.0.0.1", 0), type("Hub", (StandInHub,), {"folder": folder}))
-    threading.Thread(target=server.serve_forever, daemon=True).start()
+    threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
     names = [*shapes, f"acme/tiny@{EARLIER}", "acme/nothing", "acme/a model", "acme/a--b"]
     names += ["check acme/nothing", "check acme/gated", "check acme/older"]
     hub = f"http://127.0.0.1:{server.server_port}"

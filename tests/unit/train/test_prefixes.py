@@ -94,6 +94,7 @@ def test_the_probe_refuses_models_that_a_mask_does_not_control(kind, given):
     assert not trees_are_exact(model, in_blocks=True)
 
 
+@pytest.mark.slow
 def test_the_probe_accepts_a_trained_model_in_bf16():
     base = resolve_base(BUNDLED)
     model = AutoModelForCausalLM.from_pretrained(base.path, dtype=torch.bfloat16)
