@@ -24,7 +24,7 @@ endif
 # anew.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: venv sandbox model libraries servers demo demo-full demo-seeds study test test-slow test-quick test-all test-share test-families test-real-model test-gpu test-gpu-cluster test-gpu-pins lint docs perf chaos soak clean requirements
+.PHONY: venv sandbox model libraries servers demo demo-full demo-seeds study test test-slow test-busy test-quick test-all test-share test-families test-real-model test-gpu test-gpu-cluster test-gpu-pins lint docs perf chaos soak clean requirements
 
 venv: $(STAMP)
 
@@ -101,6 +101,10 @@ test-slow: $(TOOLS) sandbox model
 
 test-quick: $(TOOLS) sandbox model
 	$(call FILES,quick) -m "not slow"
+
+# Tests of time-outs, signals and kills must not depend on the machine's load.
+test-busy: $(TOOLS) sandbox
+	$(BIN)/python -m tests.tools.under_load $(RUNS)
 
 # All the rest.
 test-all: $(TOOLS) sandbox model libraries servers

@@ -87,17 +87,9 @@ def side(tree):
         yield measure
 
 
-@contextmanager
-def busy_process():
-    """It has its own session, as another program would: Linux shares the cores between those."""
-    with subprocess.Popen(["sh", "-c", "while :; do :; done"], start_new_session=True) as process:
-        try:
-            yield
-        finally:
-            process.kill()
-
-
 def main(rounds=5):
+    from tests.support.processes import busy_process  # which the release lacks
+
     quiet = []
     busy = []
     with checked_out("8f5d8d83") as tree, side(ROOT) as ours:

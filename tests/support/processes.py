@@ -1,6 +1,7 @@
 """Following the processes that a run has started, until they are gone."""
 
 import socket
+import subprocess
 import time
 from contextlib import contextmanager, suppress
 
@@ -60,3 +61,13 @@ def closed_port():
     with socket.socket() as held:
         held.bind(("127.0.0.1", 0))
         yield int(held.getsockname()[1])
+
+
+@contextmanager
+def busy_process():
+    """It has its own session, as another program would: Linux shares the cores between those."""
+    with subprocess.Popen(["sh", "-c", "while :; do :; done"], start_new_session=True) as process:
+        try:
+            yield
+        finally:
+            process.kill()
