@@ -12,6 +12,7 @@ from transformers import AutoModelForCausalLM, BitsAndBytesConfig, PretrainedCon
 
 from haloforge.errors import InputError, ResourceError, first_line
 from haloforge.model.architecture import causal_config, config_in, layer_configs
+from haloforge.schema import digest
 from haloforge.train.attention import may_attend_in_blocks
 from haloforge.train.prefixes import attention_window
 from haloforge.train.settings import NEEDS_OF_4BIT, TrainSettings
@@ -98,10 +99,24 @@ class ModelSize(NamedTuple):
     attends_in_blocks: bool = False
 
 
+_SIZES: dict[str, ModelSize] = {}
+
+
 def model_size(
     config: PretrainedConfig, adapter_path: Path | None, settings: TrainSettings
 ) -> ModelSize:
-    """The size of what `load_policy` loads for a base with `config`, found without its memory."""
+    """The size of what `load_policy` loads for a base with `config`, found without its memory.
+    Results are cached, since each check of a run's memory would take up to a second."""
+    adapter = (adapter_path / "adapter_config.json").read_text() if adapter_path else None
+    key = digest(config.to_json_string(), adapter, settings.use_lora, settings.lora.model_dump())
+    if key not in _SIZES:
+        _SIZES[key] = _measure(config, adapter_path, settings)
+    return _SIZES[key]
+
+
+def _measure(
+    config: PretrainedConfig, adapter_path: Path | None, settings: TrainSettings
+) -> ModelSize:
     with torch.device("meta"):
         base = AutoModelForCausalLM.from_config(config)
         if not settings.use_lora:

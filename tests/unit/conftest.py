@@ -1,6 +1,7 @@
 """What several files of unit tests share."""
 
 import dataclasses
+import os
 import sys
 
 import pytest
@@ -31,26 +32,10 @@ def clock(monkeypatch):
     return stopped
 
 
-@pytest.fixture(scope="session")
-def sizes():
-    """Sizes of models under training that were found out, each of which takes seconds."""
-    return {}
-
-
-@pytest.fixture
-def sizes_once(sizes, monkeypatch):
-    """Each model's size is found out once, by making the model without its memory."""
-    from haloforge.train import model
-
-    found_out = model.model_size
-
-    def once(config, adapter, settings):
-        key = config.to_json_string(), adapter, settings.use_lora, str(settings.lora)
-        if key not in sizes:
-            sizes[key] = found_out(config, adapter, settings)
-        return sizes[key]
-
-    monkeypatch.setattr(model, "model_size", once)
+@pytest.fixture(autouse=True)
+def no_waiting_for_the_disk(monkeypatch):
+    """No test cuts the power. A closed descriptor is still an error."""
+    monkeypatch.setattr(os, "fsync", os.fstat)
 
 
 @pytest.fixture(autouse=True)

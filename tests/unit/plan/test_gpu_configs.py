@@ -24,8 +24,6 @@ from tests.support.paths import FIXTURES, ROOT
 GOLDEN = FIXTURES / "golden" / "configs"
 PAGE = ROOT / "jobs" / "configs" / "README.md"
 
-pytestmark = pytest.mark.usefixtures("sizes_once")
-
 
 def settings_of(name):
     return load_settings(ROOT / "jobs" / "configs" / f"{name}.yaml")

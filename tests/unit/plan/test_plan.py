@@ -37,7 +37,7 @@ ONE_GPU = ["plan.gpus_per_node=1", "plan.cpus_per_node=24", "plan.node_memory_gb
 
 
 @pytest.fixture(autouse=True)
-def no_hub_cache(sizes_once, monkeypatch):
+def no_hub_cache(monkeypatch):
     """Whatever this machine has fetched."""
     monkeypatch.setattr("huggingface_hub.try_to_load_from_cache", lambda *_, **__: None)
 

@@ -19,7 +19,6 @@ from tests.support.patches import ROW
 from tests.support.paths import ROOT
 from tests.support.runs import jsonl
 
-pytestmark = pytest.mark.usefixtures("sizes_once")
 FILES = [
     path
     for pattern in (

@@ -16,8 +16,6 @@ from tests.support.fakes.session import FakeSession
 
 BASE, INSTRUCT = "Qwen/Qwen2.5-Coder-7B", "Qwen/Qwen2.5-Coder-7B-Instruct"
 
-pytestmark = pytest.mark.usefixtures("sizes_once")
-
 
 @pytest.mark.parametrize(
     ("stored", "digest", "model"),
