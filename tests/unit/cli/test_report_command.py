@@ -4,6 +4,7 @@ import json
 import subprocess
 import sys
 
+import pytest
 from click.testing import CliRunner
 
 from haloforge.cli.main import cli
@@ -38,6 +39,7 @@ def test_what_is_no_run_is_refused(tmp_path):
     assert [path.name for path in tmp_path.iterdir()] == ["notes.txt"]
 
 
+@pytest.mark.slow
 def test_it_imports_nothing_heavy(tmp_path):
     run = write_raft(tmp_path)
     script = (

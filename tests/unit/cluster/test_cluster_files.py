@@ -302,6 +302,7 @@ print(sorted({modules} & set(sys.modules)))
 """
 
 
+@pytest.mark.slow
 def test_the_verifier_s_image_leaves_out_nothing_that_its_tasks_import():
     dockerfile = (IMAGES / "verifier.Dockerfile").read_text()
     [pattern] = re.findall(r'ARG LEFT_OUT="(.+)"', dockerfile)

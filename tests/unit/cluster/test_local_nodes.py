@@ -16,6 +16,7 @@ from ray.scripts.scripts import start as ray_start
 from tests.support.paths import ROOT
 from tests.support.processes import living, wait_until
 
+pytestmark = pytest.mark.slow
 SCRIPT = ROOT / "cluster" / "local.sh"
 
 # Takes the place of the Python that has Ray. A node is a process with children as Ray's are: one in

@@ -14,6 +14,7 @@ from ray.util import get_node_ip_address
 from tests.support.paths import ROOT
 from tests.support.processes import family, living, wait_until
 
+pytestmark = pytest.mark.slow
 SCRIPT = ROOT / "cluster" / "slurm" / "pipeline.sbatch"
 STAND_INS = {
     ".venv/bin/activate": 'PATH="$PWD/.venv/bin:$PATH"\n',

@@ -34,6 +34,7 @@ def in_process(words, environment):
 
 
 @pytest.mark.compiler
+@pytest.mark.slow
 def test_the_driver_is_asked_as_ray_asks(tmp_path):
     words = (
         "from haloforge.runtime.driver import ask_driver; print(ask_driver())\n"

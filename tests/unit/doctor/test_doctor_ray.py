@@ -22,6 +22,7 @@ from haloforge.doctor.finding import Status
 from tests.support.fakes.job_server import answering
 from tests.support.processes import free_port
 
+pytestmark = pytest.mark.slow
 SECRET = "xyzzyxyzzyxyzzyxyzzyxyzzyxyzzyxy"
 
 

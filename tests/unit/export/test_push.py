@@ -12,6 +12,8 @@ from haloforge.export.push import upload_of
 from tests.support.builders.adapters import random_adapter
 from tests.support.fakes.model_hub import TOKEN, model_hub
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def adapter(tiny_model, tmp_path):

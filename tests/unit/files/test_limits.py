@@ -58,6 +58,7 @@ def test_a_workbook_that_is_too_large_when_unpacked(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("ending", COMPRESSORS)
+@pytest.mark.slow
 def test_a_file_that_expands_too_much(ending, tmp_path, monkeypatch):
     monkeypatch.setattr(limits, "ANY_RATIO", 2 * 10**6)
     path, draw = tmp_path / f"rows.jsonl.{ending}", random.Random(0)

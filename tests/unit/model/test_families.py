@@ -39,6 +39,7 @@ from tests.support.builders.families import (
     make_tokenizer,
 )
 
+pytestmark = pytest.mark.slow
 TALK = [{"role": "user", "content": "Print 7."}, {"role": "assistant", "content": ANSWER}]
 TOKENS = list(range(40, 72))
 

@@ -14,6 +14,7 @@ import pytest
 
 from haloforge.model.bases import files_digest
 
+pytestmark = pytest.mark.slow
 REVISION = "0123456789abcdef0123456789abcdef01234567"
 EARLIER = "76543210fedcba9876543210fedcba9876543210"
 RESOLVE = """

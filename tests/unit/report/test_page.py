@@ -325,6 +325,7 @@ def test_a_prompt_is_shown_where_it_is_stored(tmp_path, page, samples, problems)
     assert re.search(r"Add up <\d>\.", Reader(page_of(tmp_path)).text)
 
 
+@pytest.mark.slow
 def test_it_stays_small(tmp_path):
     run = write_raft(
         tmp_path,

@@ -9,6 +9,7 @@ from haloforge.errors import InfraError
 from haloforge.rewards import reward_of
 from haloforge.schema import Outcome, Verdict
 
+pytestmark = pytest.mark.slow
 MISSING = ("ray", "torch", "transformers", "jinja2", "peft", "aiohttp", "pygments")
 
 

@@ -115,6 +115,7 @@ def test_returned_values(returned, wanted, right):
     assert rewards(pass_reward, [f"def f():\n    return {returned}"], tests=tests) == [right]
 
 
+@pytest.mark.slow
 def test_the_verifier_s_settings():
     slow, short = f"import time\ntime.sleep(2)\n{ADD}", {"run_wall_s": 0.2}
     assert haloforge.verify(slow, tests=CALLS, settings=short).outcome == "timeout"

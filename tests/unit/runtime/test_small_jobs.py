@@ -41,6 +41,7 @@ def test_verify(tmp_path):
 
 
 @pytest.mark.compiler
+@pytest.mark.slow
 def test_a_benchmark_of_a_served_model(tmp_path):
     words = ["benchmark", "run", "--prompts", jsonl(tmp_path / "bug.jsonl", [ROW])]
     with ScriptedLLM(write=lambda _: FIX).serving() as llm:

@@ -281,6 +281,7 @@ def test_too_much_to_upload_is_told_with_the_largest(here, monkeypatch):
     assert not any((here / "out").iterdir())
 
 
+@pytest.mark.slow
 def test_an_installed_package_needs_no_checkout(here):
     package = Path(haloforge.__file__).parent
     skipped = shutil.ignore_patterns("__pycache__")

@@ -17,6 +17,7 @@ from haloforge.stages import submit as module
 from haloforge.stages.submit import Job, connect, follow, submit
 from tests.support.fakes.job_server import answering
 
+pytestmark = pytest.mark.slow
 RAFT = Job("raft", ("raft", "train", "--output", "/shared/x"))
 TAKEN = RuntimeError(
     "Request failed with status code 400: Traceback (most recent call last):\n  File x, line 1\n"

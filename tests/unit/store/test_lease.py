@@ -25,6 +25,7 @@ from tests.support.processes import wait_until
 from tests.support.servers.object_storage import BUCKET, Way, environment
 from tests.support.stored_run import RUN, adapter, commit, elsewhere, stored
 
+pytestmark = pytest.mark.slow
 DRIVER = f"""
 import sys
 from haloforge.store import lease

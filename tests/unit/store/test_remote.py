@@ -32,6 +32,8 @@ from tests.support.fakes.raft_stand_in import watched
 from tests.support.servers.object_storage import BUCKET
 from tests.support.stored_run import RUN, adapter, commit, elsewhere, reopened, stored
 
+pytestmark = pytest.mark.slow
+
 
 def test_a_path_is_itself(tmp_path):
     assert run_folder(tmp_path) == tmp_path and run_folder("runs/x") == Path("runs/x")

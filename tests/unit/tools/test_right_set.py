@@ -25,6 +25,7 @@ from tests.support.builders.raft_runs import Row, stored
 from tests.tools import chaos as module
 from tests.tools.chaos import CYCLES, FIRST, PROBLEMS, SAMPLES, Chaos, Ledger
 
+pytestmark = pytest.mark.slow
 # Few, so that many are the same but for a comment; two have no code.
 CODES = [f"x = {n}{note}" for n in range(12) for note in ("", "  # so", "\n# and so")] + ["", " "]
 IDENTITY = json.dumps({"made": "up"}, indent=2)

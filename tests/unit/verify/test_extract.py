@@ -208,6 +208,7 @@ def test_the_head_of_a_function_is_found_as_by_the_plain_pattern(code: str) -> N
         *("package main\n", "public a\n", "func (a\n", "<think>", "</think>", "```a\n"),
     ],
 )
+@pytest.mark.slow
 def test_a_long_text_is_looked_through_at_once(part):
     text = (part * 100_000)[:100_000]
     begun = time.process_time()

@@ -72,6 +72,7 @@ def test_the_problem_says_which(tmp_path):
     ],
     ids=lambda text: repr(text[:8]),
 )
+@pytest.mark.slow
 def test_hostile_text_takes_no_time(text):
     start = time.process_time()
     longest_parsed(text)

@@ -14,6 +14,7 @@ NEVER_FAIL = {"skip", "xfail", "skipped case", "skipped class", "expected failur
 
 
 @pytest.mark.parametrize("part", PYTHON_PARTS)
+@pytest.mark.slow
 def test_no_form_is_left_out(part):
     tests = FIRST + generated(PYTHON_PARTS, part, seed=0)
     total = passes(RIGHT, tests)["tests_total"]

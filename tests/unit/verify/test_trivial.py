@@ -107,6 +107,7 @@ def test_a_real_attempt_is_not_trivial(language, code):
 @pytest.mark.parametrize(
     "piece", ["a(", "a() ", "use ", "import (", "return ", "def a(", "#if 0\n"]
 )
+@pytest.mark.slow
 def test_long_repetitions_are_read(piece):
     """A pattern that takes quadratic time would not end within the time limit of a test."""
     for language in ("cpp", "python"):

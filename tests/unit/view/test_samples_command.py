@@ -103,6 +103,7 @@ def test_what_nothing_is_called_is_refused(tmp_path):
         samples("s3://bucket/run")
 
 
+@pytest.mark.slow
 def test_they_start_without_ray_and_torch(tmp_path):
     """Which take seconds to import."""
     run = raft_run(tmp_path / "run")
