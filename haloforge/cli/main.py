@@ -23,7 +23,7 @@ from haloforge.console.output import to_stderr
 from haloforge.console.sanitize import visible
 from haloforge.console.secrets import redacted
 from haloforge.errors import HaloforgeError, InfraError, ResourceError, first_line
-from haloforge.process import limit_spinning, rare_collections
+from haloforge.process import limit_spinning
 
 EPILOG = (
     "Run `halo-forge COMMAND --help` for a command's options and an example. Give any setting in a "
@@ -130,8 +130,7 @@ def main() -> None:
     # A stray call to Ray in a job without one must fail, and not start a Ray that has no token.
     os.environ.setdefault("RAY_ENABLE_AUTO_CONNECT", "0")
     try:
-        with rare_collections():
-            cli(standalone_mode=False)
+        cli(standalone_mode=False)
     except click.exceptions.NoArgsIsHelpError as error:
         click.echo(error.format_message())
         sys.exit(0)

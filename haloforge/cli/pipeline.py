@@ -7,6 +7,7 @@ import click
 from haloforge.cli.options import model_option, run_options, setting, settings_of, shared_options
 from haloforge.cli.starting import say_starting
 from haloforge.console.output import json_option, show, to_stderr
+from haloforge.process import rare_collections
 
 if TYPE_CHECKING:
     from haloforge.config import Settings
@@ -68,7 +69,8 @@ def demo_command(fresh: bool, as_json: bool, **options: Any) -> None:
     options["rollout__kv_cache_gb"] = 1  # on a GPU vLLM would want nearly all of it
     options["rollout__max_num_seqs"] = 192  # completions are short, so all of a stage fit at once
     settings = settings_of(RECIPES / "demo.yaml", **options)
-    _introduce_demo(settings)
+    with rare_collections():
+        _introduce_demo(settings)
     _run(settings, fresh, as_json)
 
 
@@ -77,12 +79,13 @@ def _run(settings: "Settings", fresh: bool, as_json: bool) -> None:
 
     check_pipeline(settings, fresh)
     say_starting(settings)
-    from haloforge.cli.render.before_after import before_and_after
-    from haloforge.cli.render.tables import results_table
-    from haloforge.cli.render.trees import pipeline_tree
-    from haloforge.stages.pipeline import SUMMARY, pipeline
-    from haloforge.store.remote import run_folder
-    from haloforge.tasks.measured import problems_to_measure
+    with rare_collections():
+        from haloforge.cli.render.before_after import before_and_after
+        from haloforge.cli.render.tables import results_table
+        from haloforge.cli.render.trees import pipeline_tree
+        from haloforge.stages.pipeline import SUMMARY, pipeline
+        from haloforge.store.remote import run_folder
+        from haloforge.tasks.measured import problems_to_measure
 
     results = pipeline(settings, fresh)
     folder = run_folder(settings.output)

@@ -16,6 +16,7 @@ from haloforge.cli.options import (
 )
 from haloforge.cli.starting import say_starting
 from haloforge.console.output import json_option, show, standard_output
+from haloforge.process import rare_collections
 
 if TYPE_CHECKING:
     from haloforge.config import Settings
@@ -154,12 +155,13 @@ def train(fresh: bool, dry_run: bool, as_json: bool, **options: Any) -> None:
     if not confirm_start(options, "raft__prompts", plan):
         return
     say_starting(settings)
-    from haloforge.cli.render.runs import raft_table
-    from haloforge.cli.render.trees import raft_tree
-    from haloforge.raft.cycle import raft
-    from haloforge.runtime.session import Session
-    from haloforge.store.layout import STATISTICS
-    from haloforge.store.remote import run_folder, shown
+    with rare_collections():
+        from haloforge.cli.render.runs import raft_table
+        from haloforge.cli.render.trees import raft_tree
+        from haloforge.raft.cycle import raft
+        from haloforge.runtime.session import Session
+        from haloforge.store.layout import STATISTICS
+        from haloforge.store.remote import run_folder, shown
 
     with Session(settings) as session:
         output = run_folder(chosen.output)

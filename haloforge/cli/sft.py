@@ -14,6 +14,7 @@ from haloforge.cli.options import (
 )
 from haloforge.cli.starting import say_starting
 from haloforge.console.output import json_option, show
+from haloforge.process import rare_collections
 
 
 @click.group("sft")
@@ -96,13 +97,14 @@ def train(fresh: bool, show_batch: bool, dry_run: bool, as_json: bool, **options
     if not (show_batch or dry_run or confirm_start(options, "sft__data", plan)):
         return
     say_starting(settings)
-    from haloforge.cli.render.runs import training_table
-    from haloforge.cli.render.training import preview_text, preview_tree
-    from haloforge.cli.render.trees import trained_tree
-    from haloforge.runtime.session import Session
-    from haloforge.stages.sft import preview, sft
-    from haloforge.store.layout import FINAL
-    from haloforge.store.remote import run_folder, shown
+    with rare_collections():
+        from haloforge.cli.render.runs import training_table
+        from haloforge.cli.render.training import preview_text, preview_tree
+        from haloforge.cli.render.trees import trained_tree
+        from haloforge.runtime.session import Session
+        from haloforge.stages.sft import preview, sft
+        from haloforge.store.layout import FINAL
+        from haloforge.store.remote import run_folder, shown
 
     with Session(settings) as session:
         if show_batch or dry_run:

@@ -273,7 +273,7 @@ def _register_architecture(model: Path) -> None:
 
     for name in config_in(model).get("architectures") or ():
         if name in ModelRegistry.models:
-            with suppress(ImportError):  # vLLM reports it when it loads the model
+            with suppress(Exception):  # vLLM then imports it again, and reports the error
                 ModelRegistry.register_model(name, ModelRegistry.models[name].load_model_cls())
 
 
