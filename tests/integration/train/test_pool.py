@@ -181,8 +181,9 @@ def test_warm_workers_start_early_and_train_as_new_ones_do(tiny_model, tmp_path,
     assert wait_until(lambda: not workers(), 30)
     try:
         start_early(pool, settings, cpus)
-        assert wait_until(workers, 300)
-        [early] = workers()
+        seen = set()  # Ray changes a worker's title while it starts, so a second look may miss it
+        assert wait_until(lambda: seen.update(workers()) or seen, 300)
+        [early] = seen
         first = trained("first", None)
         second = trained("second", first.path)
         assert workers() == {early} and pool.is_unloaded
