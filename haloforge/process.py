@@ -15,8 +15,8 @@ _ALLOCATOR = {
         f":glibc.malloc.trim_threshold={2**30}"
     ),
 }
-"""torch and glibc use huge pages, and keep freed memory for the next step. Page faults would
-otherwise take a sixth of a step."""
+"""torch and glibc use huge pages, and keep freed memory for the next step. Otherwise each step
+has thousands of page faults."""
 
 
 def cpu_worker_variables() -> dict[str, str]:
@@ -40,7 +40,7 @@ def limit_spinning() -> None:
 
 @contextmanager
 def rare_collections() -> Iterator[None]:
-    """Collects garbage less often in the block. Importing torch and transformers makes millions of
+    """Collects garbage less often in the block. Importing torch and transformers makes very many
     objects that all stay alive, and searching them takes a fifth of the time."""
     before = gc.get_threshold()
     gc.set_threshold(50_000)

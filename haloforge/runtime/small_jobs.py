@@ -8,8 +8,8 @@ if TYPE_CHECKING:
     from haloforge.config import Settings
 
 MAX_LOCAL_SAMPLES = 2000
-"""Local threads share one interpreter. With more samples, that costs more on many cores than it
-takes to start Ray."""
+"""Local threads share one interpreter. This is an estimate of the size at which that costs more
+on many cores than starting Ray."""
 
 
 def names_cluster(settings: "Settings") -> bool:
