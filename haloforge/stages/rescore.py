@@ -31,6 +31,7 @@ from haloforge.store.run import Identity, differences, open_run
 from haloforge.tasks.measured import read_source
 from haloforge.tasks.problems import begun_with, earlier_readings, prompts_digest
 from haloforge.tasks.samples import Scan, read_samples, scan
+from haloforge.tasks.sql.predictions import has_queries, problem_order
 from haloforge.tasks.sql_protocols import evaluators_of
 
 IDENTITY = b"haloforge"
@@ -55,6 +56,8 @@ class Rescoring:
     identity: Identity
     complete: bool
     """Whether `output` holds all verdicts, none lost to an infrastructure error."""
+    order: tuple[str, ...] = ()
+    """The problem of each row, if the rows name none."""
 
 
 def plan(
@@ -67,8 +70,9 @@ def plan(
     known = None
     if problems is not None:
         known = {p.problem_id: p for p in _problems(problems, settings, None if fresh else output)}
-    scanned = scan(source, known)
     known_problems = [*(known or {}).values()]
+    order = problem_order(source, problems, known_problems) if has_queries(source) else []
+    scanned = scan(source, known, order)
     to_check = [*known_problems, *scanned.kinds.values()]
     check_problems(settings, to_check)
     tested = any(settings.verify.tests(problem) for problem in to_check)
@@ -90,7 +94,18 @@ def plan(
     complete = not is_free(output) and not scores(output).lost
     if complete:
         _remove(work)  # the last attempt stopped before this
-    return Rescoring(source, known, output, outputs, work, scanned, tested, identity, complete)
+    return Rescoring(
+        source=source,
+        problems=known,
+        output=output,
+        outputs=outputs,
+        work=work,
+        found=scanned,
+        tested=tested,
+        identity=identity,
+        complete=complete,
+        order=tuple(order),
+    )
 
 
 def rescore(session: Session, rescoring: Rescoring) -> None:
@@ -155,7 +170,7 @@ def _judge(session: Session, rescoring: Rescoring, done: set[str]) -> None:
     problems = {**(known or {}), **kinds}
     ids = None if known is None else frozenset(known)
     judged = bytearray(scanned.rows)  # by position; each pass gets it anew
-    rows = partial(read_samples, rescoring.source.resolve(), ids, judged)
+    rows = partial(read_samples, rescoring.source.resolve(), ids, judged, rescoring.order)
     verify = session.settings.verify
     with (
         shards.ShardWriter(rescoring.work) as writer,

@@ -14,7 +14,7 @@ from haloforge.tasks.columns import may_hold_tests
 from haloforge.tasks.conversations import TOOL, read_turns, turns_in, unpacked
 from haloforge.tasks.patches import with_code_shown
 from haloforge.tasks.showing import with_names_shown
-from haloforge.verify.kinds import judge_named
+from haloforge.verify.kinds import JUDGES, judge_named
 from haloforge.verify.toolchains import language_of
 
 
@@ -63,6 +63,9 @@ def parse_problem(row: dict[str, Any], place: str) -> Problem:
             json.dumps(value, ensure_ascii=False, default=str).encode()
         except UnicodeEncodeError:
             raise InputError(f"{place}: field '{name}': half a surrogate pair, no text") from None
+    if row.get("judge") and str(row["judge"]) not in JUDGES:  # it decides how others are read
+        expected = f"expected one of {', '.join(JUDGES)}"
+        raise InputError(f"{place}: field 'judge': {expected}, found {row['judge']!r:.40}")
     foreign = foreign_columns(row)
     row = {name: value for name, value in row.items() if name not in foreign}
     if judge := implied_judge(row):

@@ -15,6 +15,7 @@ from haloforge.store.shards import sample_shards
 from haloforge.tasks.attached import foreign_columns, implied_judge
 from haloforge.tasks.keys import encodable
 from haloforge.tasks.problems import as_name, parse_problem
+from haloforge.tasks.sql.predictions import read_queries
 from haloforge.verify.kinds import judge_named
 from haloforge.verify.pinning import pinning
 
@@ -38,12 +39,12 @@ class Scan:
     unused: set[str] = field(default_factory=set)
 
 
-def scan(path: Path, problems: Collection[str] | None) -> Scan:
-    """Reads all of `path` once; `problems` are as in `read_samples`. Raises InputError with the
+def scan(path: Path, problems: Collection[str] | None, order: Sequence[str] = ()) -> Scan:
+    """Reads all of `path` once; arguments are as in `read_samples`. Raises InputError with the
     file, row and field of the first row that cannot be judged or repeats a `sample_id`."""
     result = Scan()
     seen: set[str] = set()
-    for place, row, sample in _read(path, problems):
+    for place, row, sample in _read(path, problems, order=order):
         if sample["sample_id"] in seen:
             raise InputError(f"{place}: field 'sample_id': '{sample['sample_id']}' repeats")
         seen.add(sample["sample_id"])
@@ -58,28 +59,36 @@ def scan(path: Path, problems: Collection[str] | None) -> Scan:
 
 
 def read_samples(
-    path: Path, problems: Collection[str] | None, skipped: Sequence[int] = ()
+    path: Path,
+    problems: Collection[str] | None,
+    skipped: Sequence[int] = (),
+    order: Sequence[str] = (),
 ) -> Iterator[dict[str, Any]]:
     """The samples in `path` as rows of STORED_SCHEMA. It may be a file of rows, a folder of Parquet
     files, or the folder of a benchmark or cycle with committed samples.
 
     `problems` are the ids of known problems: a row with a `problem_id` must name one of them. Other
     rows hold their problem's fields. A sample without an id gets a digest of its position and
-    content. `skipped` has a 1 for each row, by its position, that is left out unparsed.
+    content. `skipped` has a 1 for each row, by its position, that is left out unparsed. With an
+    `order` of problem ids, the file has predictions for Spider or BIRD.
     """
-    for _, _, sample in _read(path, problems, skipped):
+    for _, _, sample in _read(path, problems, skipped, order):
         yield sample
 
 
 def _read(
-    path: Path, problems: Collection[str] | None, skipped: Sequence[int] = ()
+    path: Path,
+    problems: Collection[str] | None,
+    skipped: Sequence[int] = (),
+    order: Sequence[str] = (),
 ) -> Iterator[tuple[str, dict[str, Any], dict[str, Any]]]:
     """The place, the original row, and the row of STORED_SCHEMA."""
     files = [path]
     if path.is_dir():
         files = sample_shards(path) or sorted(path.glob("*.parquet"))
     index, pin = -1, pinning()
-    for index, (place, original) in enumerate(chain.from_iterable(map(_rows, files))):
+    rows = read_queries(path, order) if order else chain.from_iterable(map(_rows, files))
+    for index, (place, original) in enumerate(rows):
         if index < len(skipped) and skipped[index]:
             continue
         if problems is None and _is_prediction(original):

@@ -15,6 +15,8 @@ from haloforge.verify.sql.conditions import Conditions
 from haloforge.verify.sql.profile import Column, Link, Profile, quoted
 
 _FEWEST_ROWS, _MOST_ROWS, _MOST_COUNTED = 5, 16, 300
+_MAX_TEXT = 2**20
+_MAX_BLOB = 1024
 
 
 class Freedom(IntEnum):
@@ -43,24 +45,48 @@ class Filling:
         self._sizes: dict[str, int] = {}
         self._picks: dict[object, list[Any]] = {}
         self._values: dict[Column, list[Any]] = {}
+        self.left_out: dict[str, str] = {}
+        """The tables that `write` could not fill, each with the reason."""
 
     def write(self, database: sqlite3.Connection) -> None:
         """Inserts the rows. Those that break a constraint are dropped, with their children."""
         for table in self._profile.tables.values():
             columns = [*table.values()]
-            rows = [*zip(*map(self._column, columns), strict=True)]
-            self._random.shuffle(rows)
-            marks = ", ".join("?" * len(columns))
-            target = f"{quoted(columns[0].table)} ({_names(columns)})"
-            database.executemany(f"INSERT OR IGNORE INTO {target} VALUES ({marks})", rows)
+            try:
+                self._insert(database, columns)
+            except (sqlite3.Error, OverflowError) as error:
+                self.left_out[columns[0].table] = str(error)
+        links = dict.fromkeys([*self._links.values(), *self._profile.declared])
+        filled = [link for link in links if link.parents[0].table not in self.left_out]
         changes = None
         while changes != (changes := database.total_changes):
-            for own, parents in dict.fromkeys([*self._links.values(), *self._profile.declared]):
+            for own, parents in filled:
                 database.execute(
                     f"DELETE FROM {quoted(own[0].table)} WHERE {quoted(own[0].name)} NOT NULL AND "
                     f"({_names(own)}) NOT IN (SELECT {_names(parents)} "
                     f"FROM {quoted(parents[0].table)} WHERE {quoted(parents[0].name)} NOT NULL)"
                 )
+
+    def _insert(self, database: sqlite3.Connection, columns: Sequence[Column]) -> None:
+        values = [[*map(_shortened, self._column(each))] for each in columns]
+        rows = [*zip(*values, strict=True)]
+        self._random.shuffle(rows)
+        if key := self._unique_links(columns):
+            rows = [*{tuple(row[at] for at in key): row for row in rows}.values()]
+        if sum(len(each) for row in rows for each in row if isinstance(each, str)) > _MAX_TEXT:
+            raise sqlite3.DataError(f"{len(rows)} rows have more than {_MAX_TEXT:,} characters")
+        marks = ", ".join("?" * len(columns))
+        target = f"{quoted(columns[0].table)} ({_names(columns)})"
+        database.executemany(f"INSERT OR IGNORE INTO {target} VALUES ({marks})", rows)
+
+    def _unique_links(self, columns: Sequence[Column]) -> list[int]:
+        """The positions of a link table's foreign keys, if no sampled row repeats their values."""
+        key = [at for at, each in enumerate(columns) if each in self._links]
+        is_link_table = len({self._links[columns[at]] for at in key}) > 1
+        if not is_link_table or columns[0].is_invented or self._freedom is Freedom.ALL:
+            return []
+        pairs = [*zip(*(columns[at].values for at in key), strict=True)]
+        return key if len({*pairs}) == len(pairs) else []
 
     def _root(self, column: Column) -> Column:
         while link := self._links.get(column):
@@ -167,6 +193,13 @@ class Filling:
 
 def _names(columns: Sequence[Column]) -> str:
     return ", ".join(quoted(column.name) for column in columns)
+
+
+def _shortened(value: Any) -> Any:
+    """A picture or a document becomes its first and last bytes, which still tell it from others."""
+    if isinstance(value, bytes) and len(value) > 2 * _MAX_BLOB:
+        return value[: _MAX_BLOB - len(value) % 251] + value[-_MAX_BLOB:]
+    return value
 
 
 def _distinct(values: list[Any]) -> list[Any]:

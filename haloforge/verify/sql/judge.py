@@ -1,6 +1,7 @@
 """Compares the rows of a query to those of the reference, outside the sandbox in which it ran."""
 
 import functools
+import time
 from dataclasses import replace
 from pathlib import Path
 
@@ -60,7 +61,7 @@ def judge_sql(
         ran=result.clean,
         tests_passed=int(outcome is Outcome.PASSED),
         tests_total=1,
-        diagnostics=reason,
+        diagnostics=rule.warning if outcome is Outcome.PASSED else reason,
         run_ms=result.wall_ms,
         lasting=is_lasting(result, limits.wall_s),
         result_hash=_result_hash(tables[0], result, limits.output_kb) if tables else None,
@@ -80,4 +81,6 @@ def _result_hash(table: Table, result: RunResult, output_kb: int) -> str:
 
 @functools.lru_cache(maxsize=128)
 def _rule(name: str, reference: str, runner: Runner) -> Rule:
-    return RULES.get(name, Reward)(reference, runner)
+    """The reference's result is kept, so later queries must see the time that it saw."""
+    now = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime())
+    return RULES.get(name, Reward)(reference, replace(runner, now=now))

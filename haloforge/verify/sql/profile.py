@@ -3,9 +3,9 @@
 import functools
 import re
 import sqlite3
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import closing
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from haloforge.verify.sql.databases import opened
@@ -14,6 +14,7 @@ from haloforge.verify.sql.running import Source
 _SAMPLE_ROWS, _SAMPLE_BYTES, _INVENTED_ROWS = 1000, 2**22, 12
 _NEARLY_ALL, _MOST = 0.9, 0.6
 _NAME = re.compile(r"(?i)name|title")
+_COLLATION = re.compile(r"""(?i)\bcollate\s+["'`\[]?(?!(?:binary|nocase|rtrim)\b)(\w+)""")
 _OBJECTS = """SELECT type, name, sql FROM sqlite_master WHERE type != 'trigger' AND sql NOT NULL
 AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' ORDER BY sql NOT LIKE 'CREATE VIRTUAL%', rowid"""
 _UNIQUE = """SELECT min(c.name) FROM pragma_index_list(?) i, pragma_index_info(i.name) c
@@ -64,27 +65,47 @@ class Profile:
     tables: dict[str, dict[str, Column]]
     declared: list[Link]
     implied: list[Link]
+    left_out: dict[str, str] = field(default_factory=dict)
+    """The tables and indexes that cannot be created or read here, each with the reason."""
+    collations: tuple[str, ...] = ()
+    """The collations that only the database's own application has."""
 
 
 def quoted(name: str) -> str:
     return '"{}"'.format(name.replace('"', '""'))
 
 
+def add_collations(database: sqlite3.Connection, names: Iterable[str]) -> None:
+    """Stand-ins, with which tables can be created and filled. Queries still cannot use them."""
+    for name in names:
+        database.create_collation(name, lambda one, other: (one > other) - (one < other))
+
+
 @functools.lru_cache(maxsize=64)
 def profile_of(source: Source) -> Profile:
-    """Raises sqlite3.Error if the schema cannot be created again."""
+    """Raises sqlite3.Error if the database cannot be opened."""
     tables = {}
+    left_out = {}
     with closing(opened(*source)) as database, closing(opened(":memory:")) as empty:
         database.text_factory = lambda text: text.decode(errors="replace")
         empty.execute("PRAGMA page_size = 1024")
-        for kind, name, statement in database.execute(_OBJECTS).fetchall():
+        objects = database.execute(_OBJECTS).fetchall()
+        collations = tuple({name for *_, text in objects for name in _COLLATION.findall(text)})
+        add_collations(database, collations)
+        add_collations(empty, collations)
+        for kind, name, statement in objects:
             # A virtual table creates its own tables.
-            if not empty.execute("SELECT 1 FROM sqlite_master WHERE name = ?", [name]).fetchall():
+            if empty.execute("SELECT 1 FROM sqlite_master WHERE name = ?", [name]).fetchall():
+                continue
+            try:
                 empty.execute(statement)
                 if kind == "table":
                     tables[name.lower()] = {c.name.lower(): c for c in _columns(database, name)}
+            except sqlite3.Error as error:
+                left_out[name] = str(error)
+        empty.execute("PRAGMA user_version = 1")  # a database without a page cannot be saved
         links = [link for name in tables for link in _declared(database, tables, name)]
-        return Profile(empty.serialize(), tables, links, [*_implied(tables)])
+        return Profile(empty.serialize(), tables, links, [*_implied(tables)], left_out, collations)
 
 
 def _columns(database: sqlite3.Connection, table: str) -> Iterator[Column]:
@@ -113,6 +134,8 @@ def _invented(name: str, kind: str, position: int) -> tuple[Any, ...]:
         return tuple(f"{2010 + n}-{n:02}-{1 + (n + position) % 28:02}" for n in numbers)
     if re.search(r"(?i)bool|bit", kind):
         return tuple(n % 2 for n in numbers)
+    if re.search(r"(?i)blob", kind):
+        return tuple(b"%d" % n for n in numbers)
     if re.search(r"(?i)char|text|clob", kind):
         return tuple(f"{name} {n}" for n in numbers)
     return tuple(n * (position + 1) for n in numbers)

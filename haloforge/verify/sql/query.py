@@ -1,13 +1,15 @@
 """Runs queries read-only in a sandbox, and prints their results as lines of JSON.
 
 Each result is its rows, followed by an object with the number of columns. The first query must
-succeed. The others are `null` if they fail. It is sent as text, so it can import only the standard
-library.
+succeed. If another fails, its object has the error. This file is sent as text, so it can import
+only the standard library.
 """
 
 import json
+import re
 import sqlite3
 import sys
+from functools import lru_cache, partial
 from itertools import islice
 
 INVALID, BROKEN_DATABASE = 3, 4
@@ -23,6 +25,16 @@ _READING_PRAGMAS = {
     *("index_info", "index_xinfo", "index_list"),
     "data_version",  # FTS5 asks for it
 }
+_TIME_ARGUMENTS = {
+    "date": 0,
+    "time": 0,
+    "datetime": 0,
+    "julianday": 0,
+    "unixepoch": 0,
+    "strftime": 1,
+}
+"""The position of each function's time, which is the current one if it is left out."""
+_READS_CLOCK = r"""(?i)['"]now['"]|current_|(?:date|time|day|epoch)\s*\(\s*(?:'[^']*'\s*)?\)"""
 _encode = json.JSONEncoder(default=lambda blob: f"\0{blob.hex()}").encode
 
 
@@ -45,15 +57,39 @@ def restrict(database: sqlite3.Connection) -> set[str]:
     return tables
 
 
+def stop_clock(database: sqlite3.Connection, now: str) -> None:
+    """Makes `now` the current time of SQLite's date functions."""
+    original = sqlite3.connect(":memory:")
+
+    @lru_cache(maxsize=2**12, typed=True)
+    def call(name: str, *arguments: object) -> "str | float | None":
+        given = [now if str(each).lower() == "now" else each for each in arguments]
+        given += [now] * (len(given) == _TIME_ARGUMENTS.get(name))
+        marks = ", ".join("?" * len(given))
+        value: str | float | None = original.execute(f"SELECT {name}({marks})", given).fetchone()[0]
+        return value
+
+    names = {name: name for name in (*_TIME_ARGUMENTS, "timediff")}
+    names |= {"current_date": "date", "current_time": "time", "current_timestamp": "datetime"}
+    for name, function in names.items():
+        database.create_function(name, -1, partial(call, function), deterministic=True)
+
+
 def main() -> int:
-    for position, (query, address, script, max_rows) in enumerate(json.load(sys.stdin)):
+    now, requests = json.load(sys.stdin)
+    for position, (query, address, script, max_rows, max_steps) in enumerate(requests):
         try:
             database = sqlite3.connect(address, uri=True, isolation_level=None)
             database.executescript(script)
-            database.execute("SELECT count(*) FROM sqlite_master")
+            database.text_factory = lambda text: text.decode(errors="replace")
+            views = [*database.execute("SELECT sql FROM sqlite_master WHERE type = 'view'")]
         except sqlite3.Error as error:
             print(error, file=sys.stderr)
             return BROKEN_DATABASE
+        # Functions in Python are slower, so only queries that need them get them.
+        if now and any(re.search(_READS_CLOCK, text) for (text,) in [(query,), *views]):
+            stop_clock(database, now)
+        database.set_progress_handler(lambda: 1, max_steps)
         tables, started = restrict(database), list[str]()
         database.set_trace_callback(started.append)
         try:
@@ -66,7 +102,7 @@ def main() -> int:
             print(_encode({"columns": len(names), "tables": sorted(tables), "names": names}))
         except (sqlite3.Error, sqlite3.Warning, ValueError) as error:
             if position:
-                print("null")
+                print(_encode({"error": str(error)[:200]}))
                 continue
             denied = "not authorized" in str(error) or "authorization denied" in str(error)
             print("only a query that reads is allowed" if denied else error, file=sys.stderr)

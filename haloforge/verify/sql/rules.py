@@ -2,6 +2,7 @@
 
 import functools
 import re
+import warnings
 from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import Sequence
@@ -20,6 +21,9 @@ _NO_DATA = ("sqlite_", "pragma_", "json_")
 
 class Rule(ABC):
     """Judges queries against one reference. Raises ProblemFaultError if that fails."""
+
+    warning = ""
+    """Why a pass says less than it should."""
 
     def __init__(self, reference: str, runner: Runner, variations: Sequence[bytes] = ()) -> None:
         self._reference, self._runner = self._prepared(reference), runner
@@ -74,9 +78,13 @@ class Reward(Rule):
     database too. Raises ProblemFaultError if the reference returns the same on all of them."""
 
     def __init__(self, reference: str, runner: Runner) -> None:
-        from haloforge.verify.sql.variations import variations_of  # sqlglot is slow to import
+        from haloforge.verify.sql.variations import Variations  # sqlglot is slow to import
 
-        super().__init__(reference, runner, variations_of(runner.source, reference))
+        variations = Variations(reference, runner)
+        super().__init__(reference, runner, variations.files)
+        self.warning = variations.warning
+        if self.warning:
+            warnings.warn(f"lucky queries may pass: {self.warning}", stacklevel=2)
         own, *varied = self._expected = [table.rounded() for table in self._expected]
         self._is_ordered = clauses.is_ordered(reference)
         self._plain = [Ranking.of(table.rows, self._is_ordered) for table in self._expected]
@@ -94,6 +102,10 @@ class Reward(Rule):
             return reason
         if expected.reads and not found[0].reads:
             return "reads no table"
+        pairs = zip(found, self._expected, strict=False)
+        errors = [table.error for table, right in pairs if table.error and not right.error]
+        if errors and self._fits(found[:1]):
+            return f"returned the right rows, but fails with other data in the tables: {errors[0]}"
         if self._fits(found):
             return ""
         if self._fits(found[:1]):

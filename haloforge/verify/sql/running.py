@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from haloforge.errors import AT_FAULT, InfraError, ProblemFaultError
 from haloforge.verify.judges.judgement import failure
-from haloforge.verify.limits import BoxLimits
+from haloforge.verify.limits import MIB, BoxLimits
 from haloforge.verify.process import RunResult
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.sql import query as in_sandbox
@@ -27,20 +27,46 @@ class Source(NamedTuple):
     script: str = ""
 
 
+class Request(NamedTuple):
+    """One query for the sandbox. If `max_steps` is not 0, it is interrupted after that many."""
+
+    query: str
+    address: str
+    script: str = ""
+    max_rows: int | None = None
+    max_steps: int = 0
+
+
+def variation_address(number: int) -> str:
+    return f"file:{number}.sqlite?mode=ro&immutable=1"
+
+
 @dataclass(frozen=True)
 class Runner:
     source: Source
     sandbox: Sandbox
     limits: BoxLimits
+    now: str = ""
+    """The time that all queries see. If it is empty, they see the real clock."""
 
     def run(
         self, query: str, variations: Sequence[bytes], output_kb: int, max_rows: int | None = None
     ) -> RunResult:
         """Raises InfraError if a database cannot be opened."""
+        addresses = map(variation_address, range(len(variations)))
+        varied = [Request(query, address, max_rows=VARIED_ROWS) for address in addresses]
+        return self.run_all(
+            [Request(query, *self.source, max_rows), *varied], variations, output_kb
+        )
+
+    def run_all(
+        self, requests: Sequence[Request], variations: Sequence[bytes], output_kb: int
+    ) -> RunResult:
+        """Runs several queries in one sandbox. Raises InfraError if a database cannot be opened."""
         files = {f"{number}.sqlite": content for number, content in enumerate(variations)}
-        varied = ((query, f"file:{name}?mode=ro&immutable=1", "", VARIED_ROWS) for name in files)
-        request = json.dumps([(query, *self.source, max_rows), *varied]).encode()
+        request = json.dumps([self.now, requests]).encode()
         limits = replace(self.limits, output_kb=max(self.limits.output_kb, output_kb))
+        limits = replace(limits, file_mb=limits.file_mb + sum(map(len, variations)) // MIB)
         result = self.sandbox.run(_COMMAND, files, request, limits)
         if result.exit_code == in_sandbox.BROKEN_DATABASE:
             reason = result.stderr.decode(errors="replace")
@@ -63,6 +89,9 @@ def tables_of(result: RunResult) -> list[Table]:
         if isinstance(line, list):
             rows.append(tuple(line))
             continue
-        tables.append(Table(line["columns"], rows, tuple(line["tables"])) if line else Table(0, []))
+        if "error" in line:
+            tables.append(Table(0, [], error=line["error"]))
+        else:
+            tables.append(Table(line["columns"], rows, tuple(line["tables"])))
         rows = []
     return tables

@@ -19,6 +19,7 @@ class Table(NamedTuple):
     columns: int
     rows: list[Row]
     reads: tuple[str, ...] = ()
+    error: str = ""
 
     def rounded(self) -> "Table":
         return self._replace(rows=[tuple(map(_rounded, row)) for row in self.rows])

@@ -1,74 +1,138 @@
 """Seeded variations of a database, on which a lucky query differs from the reference.
 
-This follows the test suites of Zhong et al. (2020). Only the reference runs here, outside the
-sandbox, with limits on its steps and on the size of its values.
+This follows the test suites of Zhong et al. (2020). The rows are made here, and the reference
+runs on them in the sandbox.
 """
 
 import sqlite3
-import warnings
 from collections import Counter
-from contextlib import closing, suppress
-from itertools import product
+from collections.abc import Iterator, Sequence
+from contextlib import closing
 from random import Random
 
+from haloforge.errors import AT_FAULT, ProblemFaultError
 from haloforge.languages.sql_clauses import with_ties_broken
+from haloforge.schema import Limits
+from haloforge.verify.judges.judgement import failure
+from haloforge.verify.limits import run_limits
+from haloforge.verify.sandbox import Sandbox
+from haloforge.verify.settings import VerifySettings
 from haloforge.verify.sql.conditions import Conditions
 from haloforge.verify.sql.databases import opened
 from haloforge.verify.sql.filling import Filling, Freedom
-from haloforge.verify.sql.profile import profile_of
-from haloforge.verify.sql.query import restrict
-from haloforge.verify.sql.running import VARIED_ROWS, Source
+from haloforge.verify.sql.profile import add_collations, profile_of
+from haloforge.verify.sql.running import (
+    VARIED_ROWS,
+    Request,
+    Runner,
+    Source,
+    tables_of,
+    variation_address,
+)
 from haloforge.verify.sql.tables import Row, Table
 
 VARIATIONS = 5
-_TRIES = 20
-_MAX_STEPS, _MAX_VALUE, _MAX_BYTES = 10**6, 2**17, 2**22
+_BATCHES = (7, 13)
+"""How many variations are tried in each sandbox. The first batch is usually enough."""
+_MAX_ROWS = VARIED_ROWS // 4
+_MAX_STEPS = 10**6
+"""Random rows can make a recursive query endless, and must not use up the time of the others."""
+_BACKWARDS = "PRAGMA reverse_unordered_selects = ON"
+
+
+class Variations:
+    """`files` are databases on which the reference has one right result, with something in it. If
+    these results are all the same, one on which it finds nothing is added. Raises
+    ProblemFaultError if the reference exceeds a limit."""
+
+    def __init__(self, reference: str, runner: Runner) -> None:
+        self._reference = reference
+        self._runner = runner
+        self._random = Random(reference)
+        self._left_out: dict[str, str] = {}
+        self._error = ""
+        try:
+            self._profile = profile_of(runner.source)
+            self._left_out |= self._profile.left_out
+            self._conditions = Conditions(reference, self._profile)
+            self.files = self._search()
+        except sqlite3.Error as error:
+            raise ProblemFaultError(f"{AT_FAULT}database cannot be varied: {error}") from None
+
+    @property
+    def warning(self) -> str:
+        """What went wrong, so that a lucky query may pass. It is empty if nothing did."""
+        parts = [f"{name} is not varied ({reason})" for name, reason in self._left_out.items()][:5]
+        if self._error:
+            parts.append(f"the reference fails on a variation, which is not used ({self._error})")
+        return "; ".join(parts)
+
+    def _search(self) -> list[bytes]:
+        empty = blank = self._profile.empty
+        [shape] = self._results([self._request(self._reference, 0)], [empty])
+        if shape.error:
+            return []
+        files: list[bytes] = []
+        results: set[frozenset[Row]] = set()
+        for freedom in Freedom:
+            for content, table in self._candidates(freedom, shape.columns):
+                if not table.is_blank:
+                    files.append(content)
+                    results.add(frozenset(table.rows))
+                elif blank is empty:
+                    blank = content
+                if len(files) == VARIATIONS:
+                    break
+            if len(files) > 1:
+                break
+        return files if len(results) > 1 else [*files, blank]
+
+    def _candidates(self, freedom: Freedom, num_columns: int) -> Iterator[tuple[bytes, Table]]:
+        """Variations with the reference's result, unless that is long or depends on a tie or on the
+        order of the tables."""
+        query = self._reference
+        others = {with_ties_broken(query, num_columns, way, inner=True) for way in ("ASC", "DESC")}
+        for size in _BATCHES:
+            files = [self._filled(freedom) for _ in range(size)]
+            requests = []
+            for number in range(size):
+                requests.append(self._request(query, number))
+                requests += [self._request(text, number, _BACKWARDS) for text in others]
+            tables = iter(self._results(requests, files))
+            for content in files:
+                table = next(tables)
+                reordered = [Counter(next(tables).rows) for _ in others]
+                is_stable = all(rows == Counter(table.rows) for rows in reordered)
+                if is_stable and not table.error and len(table.rows) < _MAX_ROWS:
+                    yield content, table
+
+    def _filled(self, freedom: Freedom) -> bytes:
+        with closing(opened(":memory:")) as database:
+            add_collations(database, self._profile.collations)
+            database.deserialize(self._profile.empty)
+            filling = Filling(self._profile, self._conditions, self._random, freedom)
+            database.execute("BEGIN")
+            filling.write(database)
+            database.commit()
+            self._left_out |= filling.left_out
+            return database.serialize()
+
+    @staticmethod
+    def _request(query: str, number: int, script: str = "") -> Request:
+        return Request(query, variation_address(number), script, _MAX_ROWS, _MAX_STEPS)
+
+    def _results(self, requests: Sequence[Request], files: Sequence[bytes]) -> list[Table]:
+        first = Request("SELECT 1", ":memory:")  # only the first query must succeed
+        result = self._runner.run_all([first, *requests], files, self._runner.limits.file_mb * 1024)
+        if failed := failure(result):
+            raise ProblemFaultError(f"{AT_FAULT}reference query fails on a variation: {failed[1]}")
+        tables = [table.rounded() for table in tables_of(result)[1:]]
+        self._error = next((table.error for table in tables if table.error), self._error)
+        return tables
 
 
 def variations_of(source: Source, reference: str) -> list[bytes]:
-    """Database files on which the reference has one right result, with something in it. If these
-    results are all the same, one on which it finds nothing is added."""
-    try:
-        profile = profile_of(source)
-    except sqlite3.Error as error:
-        reason = f"{source.address} gets no variations, so lucky queries may pass: {error}"
-        warnings.warn(reason, stacklevel=2)
-        return []
-    conditions, random = Conditions(reference, profile), Random(reference)
-    files, results = list[bytes](), set[frozenset[Row]]()
-    blank = profile.empty
-    for freedom, number in product(Freedom, range(_TRIES)):
-        if len(files) == VARIATIONS or (number == 0 and len(files) > 1):
-            break
-        with closing(opened(":memory:")) as database, suppress(sqlite3.Error, ValueError):
-            database.deserialize(profile.empty)
-            database.execute("BEGIN")
-            Filling(profile, conditions, random, freedom).write(database)
-            database.execute("COMMIT")
-            content = database.serialize()
-            table = _only_result(database, reference) if len(content) <= _MAX_BYTES else None
-            if table and not table.is_blank:
-                files.append(content)
-                results.add(frozenset(table.rows))
-            elif table and blank is profile.empty:
-                blank = content
-    return files if len(results) > 1 else [*files, blank]
-
-
-def _only_result(database: sqlite3.Connection, query: str) -> Table | None:
-    """The query's result, unless it is long or depends on a tie or on the order of the tables."""
-
-    def result(text: str, backwards: bool = False) -> Table:
-        database.set_authorizer(None)
-        database.execute(f"PRAGMA reverse_unordered_selects = {backwards}")
-        restrict(database)
-        with closing(database.execute(text)) as rows:
-            return Table(len(rows.description or ()), rows.fetchmany(VARIED_ROWS // 4)).rounded()
-
-    database.setlimit(sqlite3.SQLITE_LIMIT_LENGTH, _MAX_VALUE)
-    database.set_progress_handler(lambda: 1, _MAX_STEPS)
-    if len((table := result(query)).rows) == VARIED_ROWS // 4:
-        return None
-    others = {with_ties_broken(query, table.columns, way, inner=True) for way in ("ASC", "DESC")}
-    is_stable = all(Counter(result(text, True).rows) == Counter(table.rows) for text in others)
-    return table if is_stable else None
+    """The files of `Variations`, found in a sandbox with the default limits."""
+    settings = VerifySettings()
+    with closing(Sandbox.probe(settings)) as sandbox:
+        return Variations(reference, Runner(source, sandbox, run_limits(settings, Limits()))).files

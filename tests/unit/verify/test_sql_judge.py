@@ -9,8 +9,10 @@ import pytest
 from haloforge.benchmark.scoring import followed
 from haloforge.config import load_settings
 from haloforge.errors import InputError
+from haloforge.stages.rescore import plan
 from haloforge.tasks.measured import problems_to_measure
 from haloforge.tasks.problems import prompts_digest, read_problems
+from haloforge.tasks.samples import read_samples
 from haloforge.tasks.sft import read_sft
 from haloforge.verify.sql.databases import schema_of
 from haloforge.verify.sql.judge import is_ordered
@@ -175,3 +177,34 @@ def test_an_error_in_a_script_names_its_line(fault):
     trigger = "CREATE TRIGGER t AFTER DELETE ON pets BEGIN SELECT ';'; END;"
     with pytest.raises(InputError, match="line 4: "):
         schema_of(f"{SCRIPT}\n{trigger} -- it's fine;\n{fault}")
+
+
+def as_bird(queries, database="zoo"):
+    entries = {n: f"{query}\t----- bird -----\t{database}" for n, query in enumerate(queries)}
+    return json.dumps(dict(reversed(entries.items())), indent=4)
+
+
+@pytest.mark.parametrize(("name", "write"), [("pred.sql", "\r\n".join), ("pred.json", as_bird)])
+def test_predictions_are_matched_with_questions_by_their_position(name, write, tmp_path):
+    write_database(tmp_path / "database/zoo/zoo.sqlite")
+    rows = [{"db_id": "zoo", "question": question, "query": COUNT} for question in "ABA"]
+    (source := tmp_path / "dev.json").write_text(json.dumps(rows))
+
+    def read(text):
+        (tmp_path / name).write_text(text, encoding="utf-8-sig")
+        job = plan(load_settings(None, {}), tmp_path / name, str(source), tmp_path / "v.parquet")
+        samples = read_samples(job.source, job.problems, order=job.order)
+        return [([*job.problems].index(each["problem_id"]), each["code"]) for each in samples]
+
+    assert read(write(["SELECT 1", "", "SELECT 3"])) == [(0, "SELECT 1"), (1, ""), (0, "SELECT 3")]
+    with pytest.raises(InputError, match=r"each of the 3 questions in .*, found 1"):
+        read(write(["SELECT 1"]))
+    with pytest.raises(InputError, match="entry 0: expected database 'zoo', found 'farm'"):
+        read(as_bird([COUNT] * 3, "farm"))
+
+
+def test_a_misspelt_judge_is_named_before_the_fields_that_depend_on_it(tmp_path):
+    row = {"prompt": "How many?", "judge": "SQL ", "database": SCRIPT, "reference": COUNT}
+    (source := tmp_path / "rows.jsonl").write_text(json.dumps(row))
+    with pytest.raises(InputError, match=r"field 'judge': expected one of .*, found 'SQL '"):
+        read_problems(str(source))

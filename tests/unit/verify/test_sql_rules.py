@@ -132,9 +132,51 @@ def test_a_query_is_a_part_of_any_text(parts):
     assert found is None or {*found.code} <= {*text, "\n"}
 
 
-def test_a_schema_that_cannot_be_copied_is_reported(tmp_path):
+@pytest.mark.filterwarnings("ignore:lucky queries may pass")
+@pytest.mark.parametrize(
+    ("table", "warning"),
+    [
+        ("(x COLLATE own UNIQUE); INSERT INTO other VALUES ('a')", ""),
+        ("(x BLOB) STRICT", ""),
+        ("(x); INSERT INTO other VALUES (zeroblob(2000000))", ""),
+        ("(x); INSERT INTO other VALUES (hex(zeroblob(500000)))", "other is not varied"),
+        ("(x CHECK (own(x))); INSERT INTO other VALUES (1)", "other is not varied (no such func"),
+    ],
+)
+def test_a_table_that_cannot_be_varied_is_left_out_alone(tmp_path, table, warning):
     with closing(sqlite3.connect(tmp_path / "own.db")) as database:
         database.create_collation("own", lambda one, other: 0)
-        database.execute("CREATE TABLE t (x COLLATE own)")
-    with pytest.warns(UserWarning, match="no variations.*no such collation"):
-        assert variations_of(Source(str(tmp_path / "own.db")), "SELECT x FROM t") == []
+        database.create_function("own", 1, bool, deterministic=True)
+        database.executescript(f"{SCRIPT} CREATE TABLE other {table}")
+    fields = {"database": str(tmp_path / "own.db"), "reference": f"{TITLES} WHERE pages > 250"}
+    assert "by chance" in judged(fields, f"{TITLES} WHERE id < 3")["diagnostics"]
+    verdict = judged(fields, fields["reference"])
+    assert verdict["outcome"] == "passed" and verdict["diagnostics"].startswith(warning)
+    assert bool(verdict["diagnostics"]) == bool(warning)
+
+
+def test_an_error_on_a_variation_is_named():
+    fails = f"{TITLES} WHERE json(iif((SELECT sum(pages) FROM book) = 1010, 1, 'x'))"
+    verdict = judged({"database": SCRIPT, "reference": TITLES}, fails)
+    assert verdict["diagnostics"].endswith("fails with other data in the tables: malformed JSON")
+    with pytest.warns(UserWarning, match="the reference fails on a variation"):
+        verdict = judged({"database": SCRIPT, "reference": fails}, fails)
+    assert verdict["outcome"] == "passed" and "malformed JSON" in verdict["diagnostics"]
+
+
+@pytest.mark.parametrize(("last", "outcome"), [("(5, 3)", "passed"), ("(4, 3)", "wrong_answer")])
+def test_a_link_table_repeats_a_pair_only_if_the_database_does(last, outcome):
+    script = f"""{SCRIPT} CREATE TABLE stood (book REFERENCES book, shelf REFERENCES shelf);
+    INSERT INTO stood VALUES (1, 1), (1, 2), (2, 1), (2, 3), (3, 1), (4, 2), (4, 3), {last};"""
+    query = "SELECT count(%s book) FROM stood WHERE shelf = 1"
+    verdict = judged({"database": script, "reference": query % ""}, query % "DISTINCT")
+    assert verdict["outcome"] == outcome
+
+
+@pytest.mark.parametrize("now", ["'NOW'", "CURRENT_TIMESTAMP", "datetime()", "(SELECT t FROM v)"])
+@pytest.mark.parametrize("rule", [{}, {"comparison": "bird"}])
+def test_both_queries_see_one_clock(now, rule):
+    script = f"{SCRIPT} CREATE VIEW v AS SELECT julianday('now') t;"
+    query = "SELECT title, strftime('%Y %f', {}) FROM book WHERE date() > '2020'"
+    fields = {"database": script, "reference": query.format("'now'"), **rule}
+    assert judged(fields, query.format(now))["outcome"] == "passed"

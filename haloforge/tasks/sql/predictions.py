@@ -1,0 +1,70 @@
+"""Reads predictions as Spider's and BIRD's evaluators do, which match them by their position."""
+
+import json
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Any
+
+from haloforge.errors import InputError
+from haloforge.files.specs import read_text
+from haloforge.files.streams import read_objects
+from haloforge.schema import Problem
+from haloforge.store.storage import local_path
+from haloforge.tasks.forms.own import problem_in
+
+_BIRD = "\t----- bird -----\t"
+_HEAD = 100
+
+
+def has_queries(path: Path) -> bool:
+    """Whether a file has one query in each line, or an object with a query for each number."""
+    if not path.is_file() or path.suffix.lower() not in (".txt", ".sql", ".json"):
+        return False
+    with path.open("rb") as file:
+        head = bytes(each for each in file.read(_HEAD) if 32 < each < 127)  # in any encoding
+    if head.startswith((b"{", b"[")):
+        number, _, rest = head[2:].partition(b'":')
+        return number.isdigit() and not rest.startswith(b"{")
+    return path.suffix.lower() != ".json"
+
+
+def problem_order(path: Path, source: str | None, problems: Sequence[Problem]) -> list[str]:
+    """The id of the problem in `source` that each prediction answers. Raises InputError."""
+    if source is None:
+        raise InputError(f"{path}: predictions need their questions; name that file in --problems")
+    queries = [*_queries(path)]
+    if len(queries) != len(problems) and all(each.database for each in problems):
+        # A question that the file repeats is one problem, but has two predictions.
+        problems = [problem_in(row, place) for place, row in read_objects(local_path(source))]
+    if len(queries) != len(problems):
+        raise InputError(
+            f"{path}: expected one query for each of the {len(problems)} questions in {source}, "
+            f"found {len(queries)}"
+        )
+    for (place, _, database), problem in zip(queries, problems, strict=True):
+        if problem.sql_benchmark and database and database != problem.group:
+            raise InputError(f"{place}: expected database '{problem.group}', found '{database}'")
+    return [each.problem_id for each in problems]
+
+
+def read_queries(path: Path, order: Sequence[str]) -> Iterator[tuple[str, dict[str, Any]]]:
+    """The place and the sample of each prediction. `order` is from `problem_order`."""
+    for (place, query, _), problem_id in zip(_queries(path), order, strict=True):
+        yield place, {"problem_id": problem_id, "code": query}
+
+
+def _queries(path: Path) -> Iterator[tuple[str, str, str]]:
+    """The place of each query, its text, and the name of its database if that follows it."""
+    text = read_text(path)
+    if not text.lstrip().startswith("{"):
+        for number, line in enumerate(text.rstrip().split("\n"), 1):
+            query, _, database = line.strip().partition("\t")
+            yield f"{path}, line {number}", query, database.strip()
+        return
+    try:
+        entries = sorted(json.loads(text).items(), key=lambda entry: int(entry[0]))
+    except (ValueError, RecursionError) as error:
+        raise InputError(f"{path}: expected JSON with a query for each number ({error})") from None
+    for number, value in entries:
+        query, _, database = (value if isinstance(value, str) else "").partition(_BIRD)
+        yield f"{path}, entry {number}", query, database.strip()
