@@ -9,7 +9,9 @@ from haloforge.errors import InputError
 from haloforge.schema import Problem, digest
 from haloforge.verify.answer_files import fenced
 from haloforge.verify.edits.completions import as_replacements, changes_of, is_diff
-from haloforge.verify.edits.draft import Changes, EditError, lines_of
+from haloforge.verify.edits.draft import Changes, EditError
+from haloforge.verify.edits.encoding import text_of
+from haloforge.verify.edits.lines import lines_of
 from haloforge.verify.edits.replacements import SEARCH, Replacement
 from haloforge.verify.patch.protected import is_test
 from haloforge.verify.project.archives import is_archive
@@ -105,10 +107,8 @@ def statement_in(prompt: str, problem: Problem) -> str:
 def _excerpts(content: bytes, fixed: bytes | None, room: int) -> str:
     """The lines that the fix changes, and about `room` characters around them. Without a fix
     nothing says what matters, so it is the whole file."""
-    old, new = (
-        lines_of(each.decode(errors="replace").replace("\r\n", "\n"))
-        for each in (content, fixed or content)
-    )
+    old = lines_of(text_of(content))
+    new = lines_of(text_of(fixed or content))
     if old == new or len(content) <= room:
         return "".join(old)
     chunks = ["".join(old[at : at + _CHUNK_LINES]) for at in range(0, len(old), _CHUNK_LINES)]

@@ -17,6 +17,7 @@ from haloforge.verify.answer_files import (
 )
 from haloforge.verify.blocks import answer_text
 from haloforge.verify.edits.completions import is_diff
+from haloforge.verify.edits.reading import without_reasoning
 from haloforge.verify.extract import NEUTRAL_TAGS, Extracted, Wanted, as_it_stands, extract
 from haloforge.verify.splicing.finding import function_in
 from haloforge.verify.splicing.functions import decoded, has_function
@@ -144,11 +145,12 @@ class EditsFormat(CompletionFormat):
     is_one_block = False
 
     def extract(self, completion: str, language: str | None, wanted: Wanted) -> Extracted | None:
-        return as_it_stands(answer_text(completion), language)
+        return as_it_stands(without_reasoning(completion), language)
 
     def completion_of(self, reference: str, language: str) -> str:
-        if is_diff(reference):
-            return fenced(reference, "diff")
+        if is_diff(reference):  # white space at its end belongs to its last line
+            fence = fenced(reference, "").partition("\n")[0]
+            return f"{fence}diff\n" + reference.removesuffix("\n") + f"\n{fence}"
         return reference if re.search("(?m)^```", reference) else fenced(reference, language)
 
 

@@ -23,7 +23,7 @@ from haloforge.verify.headers import precompile, show
 from haloforge.verify.judges import Judgement
 from haloforge.verify.kinds import JUDGES, needed
 from haloforge.verify.kinds.base import JUDGED_BY as JUDGED_BY
-from haloforge.verify.kinds.base import Judge, JudgeContext, with_prelude
+from haloforge.verify.kinds.base import Judge, JudgeContext, Trial, with_prelude
 from haloforge.verify.kinds.custom import CustomJudge
 from haloforge.verify.own import OwnJudge
 from haloforge.verify.own_sources import OwnSource
@@ -278,7 +278,7 @@ class Verifier:
         )
         trial = self._judge_of(problem).trial(answer, problem, context)
         if self.cache is None:
-            return trial.toolchain, replace(trial.run(), patch=trial.patch)
+            return trial.toolchain, _completed(trial.run(), trial)
         key = context.key(trial.patch or answer.code, [bool(trial.patch), *trial.depends_on])
         judgement = self.cache.get(key)
         if judgement is None:
@@ -286,7 +286,7 @@ class Verifier:
             judgement = replace(judgement, diagnostics=_clip(judgement.diagnostics))
             if not _MISSING.search(judgement.diagnostics):
                 self.cache.put(key, judgement)
-        return trial.toolchain, replace(judgement, patch=trial.patch)
+        return trial.toolchain, _completed(judgement, trial)
 
 
 _MISSING = re.compile(
@@ -295,6 +295,15 @@ _MISSING = re.compile(
 """A package or header that may be installed by the next time."""
 
 
-def _clip(text: str) -> str:
-    """The first 4 KiB of `text` in UTF-8."""
-    return text.encode(errors="replace")[:DIAGNOSTICS_BYTES].decode(errors="ignore")
+def _completed(judgement: Judgement, trial: Trial) -> Judgement:
+    """A judgement, which may be cached, with what belongs to one completion alone."""
+    if trial.remark and judgement.outcome is not Outcome.PROBLEM_ERROR:
+        remark = _clip(f"\n{trial.remark}", DIAGNOSTICS_BYTES // 4)
+        reason = _clip(judgement.diagnostics, DIAGNOSTICS_BYTES - len(remark.encode()))
+        judgement = replace(judgement, diagnostics=(reason + remark).lstrip())
+    return replace(judgement, patch=trial.patch)
+
+
+def _clip(text: str, size: int = DIAGNOSTICS_BYTES) -> str:
+    """The first `size` bytes of `text` in UTF-8."""
+    return text.encode(errors="replace")[:size].decode(errors="ignore")

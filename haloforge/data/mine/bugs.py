@@ -18,11 +18,11 @@ from haloforge.schema import Problem, digest
 from haloforge.tasks.patches import ASK_FOR_EDITS, ASK_FOR_FUNCTION
 from haloforge.verify.edits.completions import as_replacements
 from haloforge.verify.edits.diffs import diff_of
-from haloforge.verify.edits.draft import Draft, changed, lines_of
+from haloforge.verify.edits.draft import Draft, changed
+from haloforge.verify.edits.lines import lines_of
 
 _TRIES = 3
 """How many mutations are tried for each bug that is wanted."""
-_NOT_UTF8 = re.compile(r"[\ud800-\udfff]")
 
 
 class Bug(NamedTuple):
@@ -92,7 +92,7 @@ class BugWriter(Writer):
         if reason := self._reason(function, tests):
             return reason
         source = self._source(function)
-        if not source.endswith(function.body) or _NOT_UTF8.search("".join(self._lines(function))):
+        if not source.endswith(function.body):
             return Reason.NO_MUTATION
         if self.count(python.without_docstring(source) + self._request) > self.prompt_tokens:
             return Reason.TOO_LONG

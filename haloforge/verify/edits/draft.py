@@ -1,18 +1,28 @@
 """A project's files with the edits so far. Edits are hostile, so nothing here touches a disk."""
 
 import re
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from functools import cached_property
 
 from haloforge.schema import is_inside
+from haloforge.verify.edits.encoding import content_of, text_of
 
 Changes = dict[str, bytes | None]
 """The new content of each changed file, or None if it is deleted."""
 MAX_FILES = 1000
+MAX_BYTES = 50_000_000
 _MAX_NAME, _MAX_PATH, _MAX_DEPTH = 255, 1024, 32
-_SUFFIXES = {
-    *(".py", ".pyi", ".rs", ".go", ".java", ".js", ".ts", ".c", ".h", ".cpp", ".hpp", ".sh"),
-    *(".md", ".rst", ".txt", ".json", ".toml", ".yaml", ".yml", ".cfg", ".ini", ".csv", ".html"),
-}
+MAX_SEARCHED_LINES = 20_000_000
+"""Edits are applied outside the sandbox, so their work is limited too."""
+_LINE_BYTES = 100
+PLACEHOLDER_FOLDER = "path/to/"
+"""Prompts have it in their example, and models copy it."""
+_FILE_NAME = re.compile(
+    r".*\.(?:py[ix]?|rs|go|java|kt|[cm]?[jt]sx?|[ch](?:pp)?|cc|cs|rb|php|lua|sh|bat|sql|s?css|html"
+    r"|md|rst|txt|jsonl?|toml|ya?ml|cfg|conf|ini|in|lock|[ct]sv|xml|svg)"
+    r"|\.[a-z][\w.-]+|.*/.*\.\w+|(?:.*/)?(?:Makefile|Dockerfile|README|(?:UN)?LICENSE.*)"
+)
 _UNPRINTABLE = re.compile(r"[\x00-\x1f\x7f\ud800-\udfff]")
 
 
@@ -20,14 +30,33 @@ class EditError(Exception):
     """An edit is malformed or does not apply."""
 
 
+class LimitError(EditError):
+    """The edits exceed a limit, so no other way to apply them is tried."""
+
+
+class MismatchError(EditError):
+    """A file does not have the lines that an edit changes, so it may be meant for another."""
+
+
 class Draft:
     """`shown` are the files that an edit may name by the end of their path, or not at all. A text
-    in `files` is the target of a link."""
+    in `files` is the target of a link. The judge undoes changes to `restored` paths."""
 
-    def __init__(self, files: Mapping[str, bytes | str], shown: Sequence[str] = ()) -> None:
-        self.files, self.shown = files, shown
+    def __init__(
+        self,
+        files: Mapping[str, bytes | str],
+        shown: Sequence[str] = (),
+        restored: Container[str] = (),
+    ) -> None:
+        self.files = files
+        self.shown = shown
+        self.restored = restored
         self._written: Changes = {}
         self._folders: set[str] = set()
+        self._searched = 0
+        self.num_writes = 0
+        self.notes: list[str] = []
+        """The parts of the completion that were not applied, each with its reason."""
 
     @property
     def changes(self) -> Changes:
@@ -37,47 +66,92 @@ class Draft:
     def exists(self, path: str) -> bool:
         return self._content(path) is not None
 
+    def is_changed(self, path: str) -> bool:
+        return path in self._written and self._written[path] != self.files.get(path)
+
     def resolve(self, name: str) -> str:
         """The path that an edit means by `name`. The file need not exist."""
-        path = checked_path(name)
+        path = self.new_path(name)
         fits = [] if self.exists(path) else [p for p in self.shown if p.endswith(f"/{path}")]
         if len(fits) > 1:
             raise EditError(f"{path} may be {fits[0]} or {fits[1]}")
         return fits[0] if fits else path
 
+    def new_path(self, name: str) -> str:
+        """The path of a file that an edit creates."""
+        if not self.exists(name) and name.lstrip("/").startswith(PLACEHOLDER_FOLDER):
+            name = name.partition(PLACEHOLDER_FOLDER)[2]
+        return checked_path(name)
+
+    def existing(self, names: Iterable[str]) -> list[str]:
+        """The paths of those `names` that stand for a file."""
+        paths = []
+        for name in names:
+            with suppress(EditError):
+                paths.append(self.resolve(name))
+        return [path for path in dict.fromkeys(paths) if self.exists(path)]
+
     def is_path(self, label: str) -> bool:
-        """Whether a label names a file, and is not a heading such as `Cart.total`."""
+        """Whether a label names a file, and is not a heading such as `Cart.total` or `I/O`."""
         suffix = "." + label.rpartition(".")[2]
-        is_usual = (
-            "/" in label or suffix in _SUFFIXES or any(p.endswith(suffix) for p in self.shown)
-        )
-        return is_usual or self.exists(label)
+        if _FILE_NAME.fullmatch(label) or any(path.endswith(suffix) for path in self.shown):
+            return True
+        if self.existing([label]):
+            return True
+        folders = self._old_folders
+        return label not in folders and label.partition("/")[0] in folders
 
     def read(self, path: str) -> str:
-        """The text of a file, with plain line ends if all of its lines end with CRLF."""
+        """The text of a file, with plain line ends and without a byte-order mark."""
+        return text_of(self.read_bytes(path))
+
+    def read_original(self, path: str) -> str:
+        """The same before any edit. It is empty if there was no such file."""
+        content = self.files.get(path)
+        return text_of(content) if isinstance(content, bytes) else ""
+
+    def read_bytes(self, path: str) -> bytes:
         content = self._content(path)
         if not isinstance(content, bytes):
             raise EditError(f"{path} {'does not exist' if content is None else 'is a link'}")
-        text = content.decode(errors="surrogateescape")
-        return text.replace("\r\n", "\n") if _has_crlf(content) else text
+        self.count_search(content.count(b"\n") + len(content) // _LINE_BYTES)
+        return content
 
     def write(self, path: str, text: str | None) -> None:
-        """Replaces, creates or deletes a file, which keeps its kind of line ends."""
-        old = self._content(checked_path(path))
-        if isinstance(old, str):
+        """Replaces, creates or deletes a file, which keeps its encoding and its line ends."""
+        old = self.read_bytes(path) if self.exists(checked_path(path)) else b""
+        self.write_bytes(path, None if text is None else encoded(path, text, old))
+
+    def write_bytes(self, path: str, content: bytes | None) -> None:
+        if isinstance(self._content(checked_path(path)), str):
             raise EditError(f"{path} is a link")
-        if old is None:
-            below = (p for p in (*self.files, *self._written) if p.startswith(f"{path}/"))
-            # Deleted files count too, since the judge may restore them.
-            above = (p for p in folders_above(path) if p in self.files or p in self._written)
-            if taken := next(above, None) or next(below, None):
-                raise EditError(f"{path} cannot be created, because {taken} exists")
-        if text and old and _has_crlf(old):
-            text = text.replace("\n", "\r\n")
-        self._written[path] = None if text is None else text.encode(errors="surrogateescape")
+        self._written[path] = content
+        self.num_writes += 1
+        if sum(len(each) for each in self._written.values() if each) > MAX_BYTES:
+            raise LimitError(f"the files that it changes have more than {MAX_BYTES:,} bytes")
         self._folders.update(folders_above(path))
         if len(self._written) + len(self._folders) > MAX_FILES:
-            raise EditError(f"it changes more than {MAX_FILES:,} files and folders")
+            raise LimitError(f"it changes more than {MAX_FILES:,} files and folders")
+
+    def count_search(self, num_lines: int) -> None:
+        """Raises LimitError once the edits have gone through too many lines."""
+        self._searched += num_lines
+        if self._searched > MAX_SEARCHED_LINES:
+            raise LimitError(f"its edits go through more than {MAX_SEARCHED_LINES:,} lines in all")
+
+    @contextmanager
+    def unedited(self) -> Iterator[None]:
+        """Sets the edits so far aside, and discards those that are made meanwhile."""
+        written = self._written
+        self._written = {}
+        try:
+            yield
+        finally:
+            self._written = written
+
+    @cached_property
+    def _old_folders(self) -> set[str]:
+        return {folder for path in self.files for folder in folders_above(path)}
 
     def _content(self, path: str) -> bytes | str | None:
         return self._written[path] if path in self._written else self.files.get(path)
@@ -105,20 +179,23 @@ def changed(files: Mapping[str, bytes | str], changes: Changes) -> dict[str, byt
     return {path: new for path, new in {**files, **changes}.items() if new is not None}
 
 
-def lines_of(text: str) -> list[str]:
-    """Lines with their ends. Unlike `splitlines`, it does not split at form feeds."""
-    return re.findall(r"[^\n]*\n|[^\n]+", text)
+def check_folders(files: Mapping[str, bytes | str], changes: Changes) -> None:
+    """Raises EditError if the changes make one path both a file and a folder."""
+    created = {path for path, new in changes.items() if new is not None and path not in files}
+    for path in sorted(created):
+        for folder in folders_above(path):
+            if (changes[folder] if folder in changes else files.get(folder)) is not None:
+                raise EditError(f"{path} cannot be created, because {folder} exists")
+    for path in files if created else ():
+        taken = created.intersection(folders_above(path))
+        if taken and changes.get(path, b"") is not None:
+            raise EditError(f"{min(taken)} cannot be created, because {path} exists")
 
 
-def positions(
-    lines: Sequence[str], wanted: Sequence[str], key: Callable[[str], str] = str.rstrip
-) -> list[int]:
-    """Each index at which the `wanted` lines begin, compared by `key`."""
-    have, want = [*map(key, lines)], [*map(key, wanted)]
-    return [
-        at for at, line in enumerate(have) if line == want[0] and have[at : at + len(want)] == want
-    ]
-
-
-def _has_crlf(content: bytes) -> bool:
-    return 0 < content.count(b"\r\n") == content.count(b"\n")
+def encoded(path: str, text: str, old: bytes) -> bytes:
+    """`text` saved as the file `old` was. Raises EditError if its encoding cannot hold it."""
+    try:
+        return content_of(text, old)
+    except UnicodeEncodeError as error:
+        missing = error.object[error.start]
+        raise EditError(f"{path}: its encoding {error.encoding} has no {missing!r}") from None

@@ -1,22 +1,113 @@
-"""Finds the path with which a completion labels an edit."""
+"""Finds the file that the text before an edit names."""
 
 import re
+from collections.abc import Sequence
+from typing import NamedTuple
 
-from haloforge.verify.edits.draft import Draft
+from haloforge.verify.edits.draft import PLACEHOLDER_FOLDER, Draft
 
 _LONGEST = 400
 _PATH = r"[\w./@+-]*(?:\.[A-Za-z]\w{0,9}|/[\w-]+)|Makefile|Dockerfile"
-_LABEL = re.compile(
-    r"(?:\s*(?:`{3,}|~{3,})[\w+#]*[ :])?[\s#/*`>-]*?(?:\d+\. [*`]*)?"
-    rf"(?:(?i:file ?(?:name|path)?|path|title)[:=][\s*`\"]*)?({_PATH})[\s*`\":/]*"
+_BEFORE_LABEL = re.compile(
+    r"(?:\s*(?:`{3,}|~{3,})(?:[\w+#]*[ :])?)?(?:[\s#*`>-]|//|/\*|<!--)*(?:\d+\. [*`]*)?"
+    r"(?i:(?:(?:new )?file ?(?:name|path)?|path|title)[*]*[:=][\s*`\"]*)?"
 )
+_REMARK = re.compile(r" \([\w ]+\)\Z")
+_AFTER_LABEL = ' \t\r\n*`":/->'
+_WORD = re.compile(r"[\w./@+-]+")
 _MENTION = re.compile(rf"(?<![\w./@+-])(?:{_PATH})(?![\w/(])")
+_CREATES = re.compile(
+    r"(?i)(?<![\w./-])(?:creat(?:e|ed|ing)|new|add|put|save|write|move)\b(?![./-]\w)"
+)
+
+
+class Target(NamedTuple):
+    """The files in which an edit is looked for, as `candidates` takes them."""
+
+    path: str
+    mentioned: Sequence[str]
+
+
+class Labels:
+    """Follows the prose of a completion. A label is a line that has nothing but a path."""
+
+    def __init__(self, draft: Draft) -> None:
+        self._draft = draft
+        self._label = ""
+        self._is_used = False
+        self._mentioned: list[str] = []
+        self.last_line = ""
+
+    def see(self, line: str) -> None:
+        """Takes the next line of prose."""
+        if not line.strip():
+            return
+        self.last_line = line.strip()[-_LONGEST:]
+        if label := label_in(line, self._draft):
+            self.name(label)
+        elif mentioned := self._draft.existing(mentioned_in(line)):
+            self._mentioned = mentioned
+
+    def name(self, path: str) -> None:
+        """Takes a label, or the path in the header of an edit."""
+        self._label = path
+        self._is_used = False
+        self._mentioned = []
+
+    def use(self) -> None:
+        """Ends an edit or a code block, so that a later sentence outranks its label."""
+        self._is_used = True
+        self.last_line = ""
+
+    @property
+    def unused(self) -> str:
+        """The last label, if no edit or code block has followed it."""
+        return "" if self._is_used else self._label
+
+    @property
+    def target(self) -> Target:
+        if not self._mentioned:
+            return Target(self.unused, [self._label] if self._label and self._is_used else [])
+        if self.unused:
+            return Target(self._mentioned[-1], [self.unused])
+        return Target(self._label, self._mentioned)
+
+    @property
+    def announced(self) -> str:
+        """The new file in a sentence such as "Create `a.py`:", if that is the last line."""
+        for words in _CREATES.split(self.last_line)[1:]:
+            name = next(filter(self._draft.is_path, mentioned_in(words)), "")
+            is_file = "/" in name or f"`{name}`" in words or name.islower()  # unlike Node.js
+            if name and is_file and not self._draft.existing([name]):
+                return name
+        return ""
+
+    @property
+    def new_file(self) -> str:
+        """The path for an edit that can only create a file, whose name may be any word."""
+        is_word = _WORD.fullmatch(self.last_line) and self.last_line != f"{PLACEHOLDER_FOLDER}file"
+        return self.unused or self.announced or (self.last_line if is_word else "")
+
+
+def candidates(draft: Draft, path: str, mentioned: Sequence[str]) -> list[list[str]]:
+    """Groups of files in the order in which an edit is tried. It must fit only one of a group."""
+    others = [draft.resolve(path)] if path else draft.existing(draft.shown)
+    return [group for group in (draft.existing(mentioned), others) if group]
 
 
 def label_in(line: str, draft: Draft) -> str:
     """The path in a heading, a comment or a fence that says nothing else. It may be empty."""
-    found = len(line) <= _LONGEST and _LABEL.fullmatch(line)
-    return found[1] if found and draft.is_path(found[1]) else ""
+    if len(line) > _LONGEST:
+        return ""
+    name = _BEFORE_LABEL.sub("", line, count=1).rstrip(_AFTER_LABEL)
+    name = _REMARK.sub("", name).rstrip(_AFTER_LABEL)
+    if _WORD.fullmatch(name):
+        # A project may have a script named `test` or `python`, which is also a heading or a tag.
+        is_word = name.isalpha() and name.islower() and name != line.strip()
+        return name if draft.is_path(name) and not is_word else ""
+    has_folder = "/" in name.partition(" ")[0] and name.count(".") == 1 and "`" not in name
+    is_new = has_folder and ":" not in name and re.search(r"\.\w+\Z", name)
+    return name if is_new or draft.existing([name]) else ""
 
 
 def mentioned_in(line: str) -> list[str]:

@@ -4,19 +4,24 @@ import difflib
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from itertools import islice
 
-from haloforge.verify.edits.draft import Draft, EditError, checked_path, lines_of, positions
-from haloforge.verify.edits.labels import label_in, mentioned_in
+from haloforge.verify.edits.cursor import Cursor
+from haloforge.verify.edits.draft import Draft, EditError, MismatchError
+from haloforge.verify.edits.encoding import ending_like, plain
+from haloforge.verify.edits.labels import Labels, candidates
+from haloforge.verify.edits.lines import lines_of, missing_margin, positions
 
 SEARCH, DIVIDER, REPLACE = "<<<<<<< SEARCH", "=======", ">>>>>>> REPLACE"
-_SEARCH, _REPLACE = re.compile(r"([ \t]*)<{5,9} ?SEARCH>?\s*"), re.compile(r"\s*>{5,9} ?REPLACE\s*")
+OPENING = re.compile(r"[ \t]*<{3,9} ?SEARCH>?\s*")
+CLOSING = re.compile(r"\s*>{3,9} ?REPLACE\s*")
 _DIVIDER = re.compile(r"={5,9}\s*")
 
 
 @dataclass(frozen=True)
 class Replacement:
-    """An empty `search` creates the file. Without a `path`, it is looked for in the files that
-    were shown or `mentioned` before it."""
+    """An empty `search` creates the file. Any other is looked for in the files that were
+    `mentioned` before it, and then in `path` or else in the files that were shown."""
 
     path: str
     search: str
@@ -26,68 +31,127 @@ class Replacement:
     def __str__(self) -> str:
         return f"{SEARCH}\n{self.search}{DIVIDER}\n{self.replace}{REPLACE}\n"
 
+    @property
+    def marked_lines(self) -> list[str]:
+        removed = [f"-{line}" for line in lines_of(self.search)]
+        return removed + [f"+{line}" for line in lines_of(self.replace)]
+
     def apply(self, draft: Draft) -> None:
-        paths = [*filter(draft.exists, self.mentioned)] or [*filter(draft.exists, draft.shown)]
-        if not (self.path or (paths and self.search.strip())):
+        if not self.search.strip() and self._creates(draft):
+            return
+        groups = candidates(draft, self.path, self.mentioned)
+        if not groups:
             raise EditError("a SEARCH block names no file")
-        if not self.search.strip():
-            if draft.exists(path := checked_path(self.path)) and draft.read(path).strip():
-                raise EditError(f"{path}: an empty SEARCH block creates a file, but it exists")
-            return draft.write(path, self.replace)
-        paths = [draft.resolve(self.path)] if self.path else [*dict.fromkeys(paths)]
         first = self.search.strip().partition("\n")[0]
-        block = f"{', '.join(paths)}: the SEARCH block that begins with {first!r:.80}"
-        for matches in (self._same_lines, self._indented_lines, self._parts_of_lines):
-            results = ((path, text) for path in paths for text in matches(draft.read(path)))
-            if result := next(results, None):
-                if next(results, None):
-                    raise EditError(f"{block} matches more than once")
-                return draft.write(*result)
-        raise EditError(f"{block} does not match")
+        block = f"the SEARCH block that begins with {first!r:.80}"
+        for paths in groups:
+            readings = {path: self._reading_for(draft, path) for path in paths}
+            for matches in (_same_lines, _trimmed_lines, _indented_lines, _parts_of_lines):
+                results = (
+                    (path, text) for path in paths for text in matches(readings[path], draft, path)
+                )
+                found = [*islice(results, 2)]
+                if len(found) > 1:
+                    raise EditError(f"{', '.join(paths)}: {block} matches more than once")
+                if found:
+                    draft.write(*found[0])
+                    return
+        raise MismatchError(f"{', '.join(groups[0])}: {block} does not match")
 
-    def _same_lines(self, text: str) -> Iterator[str]:
-        lines, old = lines_of(text), lines_of(self.search)
-        for at in positions(lines, old):
-            yield "".join([*lines[:at], self.replace, *lines[at + len(old) :]])
+    def _creates(self, draft: Draft) -> bool:
+        """Creates the file, unless the old lines only begin with a heading's overline."""
+        name = self.mentioned[0] if len(self.mentioned) == 1 else self.path
+        if not name:
+            raise EditError("a SEARCH block names no file")
+        path = draft.new_path(name)
+        if not (draft.exists(path) and draft.read(path).strip()):
+            draft.write(path, self.replace)
+            return True
+        if not self._reading_for(draft, path).search.strip():
+            raise EditError(f"{path}: an empty SEARCH block creates a file, but it exists")
+        return False
 
-    def _indented_lines(self, text: str) -> Iterator[str]:
-        """Models often leave out the indentation that all lines share."""
-        lines, old = lines_of(text), lines_of(self.search)
-        for at in positions(lines, old, str.strip):
-            pairs = zip(lines[at : at + len(old)], old, strict=True)
-            margin, *others = {a.rstrip().removesuffix(b.rstrip()) for a, b in pairs if b.strip()}
-            if margin.isspace() and not others:
-                new = (margin * bool(line.strip()) + line for line in lines_of(self.replace))
-                yield "".join([*lines[:at], *new, *lines[at + len(old) :]])
-
-    def _parts_of_lines(self, text: str) -> Iterator[str]:
-        for found in re.finditer(rf"(?<!\w){re.escape(self.search[:-1])}(?!\w)", text):
-            yield text[: found.start()] + self.replace[:-1] + text[found.end() :]
-
-
-def replacements_in(text: str, draft: Draft) -> list[Replacement]:
-    """The blocks in a text, each for the last file that was named. Raises EditError."""
-    found, path, mentioned = [], "", list[str]()
-    lines = iter(lines_of(text))
-    for line in lines:
-        if not (opening := _SEARCH.fullmatch(line)):
-            path, mentioned = label_in(line, draft) or path, mentioned_in(line) or mentioned
-            continue
-        body = []
-        for inner in lines:
-            if _REPLACE.fullmatch(inner):
+    def _reading_for(self, draft: Draft, path: str) -> "Replacement":
+        """A heading's underline looks like the divider. It is an old line if the file has it."""
+        search = plain(self.search)
+        replace = plain(self.replace)
+        while f"\n{DIVIDER}\n" in f"\n{replace}":
+            if not positions(lines_of(draft.read(path)), lines_of(search + DIVIDER)):
                 break
-            body.append(inner.removeprefix(opening[1]))
-        else:
-            raise EditError(f"a SEARCH block does not end with {REPLACE}")
-        # The underline of a heading usually has another length.
-        dividers = [at for at, each in enumerate(body) if each.rstrip() == DIVIDER]
-        dividers = dividers or [at for at, each in enumerate(body) if _DIVIDER.fullmatch(each)]
-        if len(dividers) != 1:
-            raise EditError(f"a SEARCH block needs exactly one line {DIVIDER}")
-        search, replace = "".join(body[: dividers[0]]), "".join(body[dividers[0] + 1 :])
-        found.append(Replacement(path, search, replace, mentioned))
-    return found
+            more, _, replace = f"\n{replace}".partition(f"\n{DIVIDER}\n")
+            search += f"{DIVIDER}{more}\n"
+        return Replacement(path, search, replace)
+
+
+def _same_lines(block: Replacement, draft: Draft, path: str) -> Iterator[str]:
+    lines = lines_of(draft.read(path))
+    old = lines_of(block.search)
+    for at in positions(lines, old, lambda line: line.removesuffix("\n")):
+        yield _replaced(lines, at, len(old), block.replace)
+
+
+def _trimmed_lines(block: Replacement, draft: Draft, path: str) -> Iterator[str]:
+    lines = lines_of(draft.read(path))
+    old = lines_of(block.search)
+    for at in positions(lines, old):
+        yield _replaced(lines, at, len(old), block.replace)
+
+
+def _indented_lines(block: Replacement, draft: Draft, path: str) -> Iterator[str]:
+    """Models often leave out the indentation that all lines share."""
+    lines = lines_of(draft.read(path))
+    old = lines_of(block.search)
+    for at in positions(lines, old, str.strip):
+        draft.count_search(len(old))
+        if margin := missing_margin(lines[at : at + len(old)], old):
+            new = lines_of(block.replace)
+            draft.count_search(len(margin) * len(new))
+            text = "".join(margin * bool(line.strip()) + line for line in new)
+            yield _replaced(lines, at, len(old), text)
+
+
+def _parts_of_lines(block: Replacement, draft: Draft, path: str) -> Iterator[str]:
+    text = draft.read(path)
+    old = block.search[:-1]
+    start = text.find(old)
+    while start >= 0:
+        draft.count_search(len(old) + 1)
+        end = start + len(old)
+        if not re.search(r"\w", text[start - 1 : start] + text[end : end + 1]):
+            yield text[:start] + block.replace[:-1] + text[end:]
+        start = text.find(old, start + 1)
+
+
+def _replaced(lines: Sequence[str], start: int, count: int, new: str) -> str:
+    return ending_like("".join(lines[-1:]), "".join([*lines[:start], new, *lines[start + count :]]))
+
+
+def begins_replacement(cursor: Cursor) -> bool:
+    """A closing marker counts too, since a block that lost its first line must be refused."""
+    return bool(OPENING.fullmatch(cursor.peek()) or CLOSING.fullmatch(cursor.peek()))
+
+
+def read_replacement(cursor: Cursor, labels: Labels) -> list[Replacement]:
+    """Reads the block at the cursor. Raises EditError if it is malformed."""
+    block = f"the SEARCH block at line {cursor.line_number}"
+    if not OPENING.fullmatch(cursor.take()):
+        raise EditError(f"{block} does not begin with {SEARCH}")
+    body = []
+    while not CLOSING.fullmatch(cursor.peek()):
+        if cursor.is_done or OPENING.fullmatch(cursor.peek()):
+            raise EditError(f"{block} does not end with {REPLACE}")
+        body.append(cursor.take())
+    cursor.take()
+    dividers = [at for at, line in enumerate(body) if line.rstrip() == DIVIDER][:1]
+    dividers = dividers or [at for at, line in enumerate(body) if _DIVIDER.fullmatch(line)]
+    if len(dividers) != 1:
+        raise EditError(f"{block} needs one line {DIVIDER}")
+    search = "".join(body[: dividers[0]])
+    replace = "".join(body[dividers[0] + 1 :])
+    if not search.strip() and labels.new_file:
+        return [Replacement(labels.new_file, search, replace)]
+    target = labels.target
+    return [Replacement(target.path, search, replace, target.mentioned)]
 
 
 def replacements_for(path: str, before: str, after: str) -> Iterator[Replacement]:

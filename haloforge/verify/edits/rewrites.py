@@ -1,20 +1,38 @@
-"""Code blocks that hold a whole file, or whole Python functions."""
+"""Code blocks without markers: a whole file, Python definitions, or only an explanation."""
 
 import re
+from collections import Counter
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
-from haloforge.verify.blocks import blocks
-from haloforge.verify.edits.draft import Draft, EditError
-from haloforge.verify.edits.labels import label_in, mentioned_in
-from haloforge.verify.splicing.merging import merged
-from haloforge.verify.splicing.splice import NoFunctionError
+from haloforge.verify.edits.draft import Draft, EditError, MismatchError
+from haloforge.verify.edits.encoding import ending_like, plain
+from haloforge.verify.edits.lines import lines_of, missing_margin, positions
+from haloforge.verify.splicing.code_blocks import Effect, effect_of
+from haloforge.verify.splicing.extent import placeholder_in
+from haloforge.verify.splicing.source import MAX_CHARACTERS, NoFunctionError
 from haloforge.verify.toolchains import language_of
 
-_COMMENT = re.compile(r"\s*(?:#|//|/\*|--) ")
-_BARE_PYTHON = re.compile(r"\s*(?:@\w|(?:async )?def \w|class \w|import \w|from \S+ import )")
+_NEUTRAL_TAGS = ("", "text", "txt", "plaintext", "code")
+_TERMINAL_TAGS = ("bash", "sh", "shell", "console", "pycon", "output")
+_DEFINITION = re.compile(r"(?m)^[ \t]*(?:async )?((?:def|class) \w+[(:])")
+_PARSING_COST = 100
+"""Parsing a line takes about as long as searching this many."""
+
+
+class Proposal(NamedTuple):
+    """The text that a code block would give to a file."""
+
+    path: str
+    text: str
+    effect: Effect
+    notes: Sequence[str] = ()
+
+    def apply(self, draft: Draft) -> None:
+        old = draft.read(self.path) if draft.exists(self.path) else ""
+        draft.write(self.path, ending_like(old, self.text))
+        draft.notes += self.notes
 
 
 @dataclass(frozen=True)
@@ -25,55 +43,147 @@ class Rewrite:
     code: str
     tag: str = ""
     mentioned: Sequence[str] = ()
+    is_closed: bool = True
+    is_called_whole: bool = False
+    """Whether the sentence before it says that it is the whole file."""
+    is_called_example: bool = False
+
+    @property
+    def name(self) -> str:
+        first = self.code.strip().partition("\n")[0].strip()
+        return f"the code block that begins with {first[:60]!r}"
+
+    @property
+    def is_command(self) -> bool:
+        return self.tag in _TERMINAL_TAGS
 
     def apply(self, draft: Draft, parser: Callable[..., Any], function: str | None) -> None:
-        """`function` decides between definitions of the same name."""
-        paths = [draft.resolve(self.path)] if self.path else self._candidates(draft)
-        results = {}
-        for path in paths:
-            if not (path.endswith(".py") and draft.exists(path)):
-                results[path] = self.code
-                continue
+        """Applies it as if it were a completion's only edit. Raises EditError."""
+        self.proposal(draft, parser, function).apply(draft)
+
+    def proposal(self, draft: Draft, parser: Callable[..., Any], function: str | None) -> Proposal:
+        """What it would change. `function` decides between definitions of the same name. Raises
+        MismatchError if it has no place, and another EditError if it is a faulty edit."""
+        if self.path and not (self.is_closed or function):
+            raise EditError(f"{self.path}: {self.name} has no closing fence")
+        named = [draft.resolve(self.path)] if self.path else draft.existing(self.mentioned)
+        shown = [] if self.path else draft.existing(draft.shown)
+        proposals = []
+        errors = []
+        for path in filter(self._has_language_of, dict.fromkeys([*named, *shown])):
             try:
-                text = parser(merged, draft.read(path), self.code, function, bool(self.path))
-            except NoFunctionError as error:
-                raise EditError(f"{path}: {error}") from None
-            results |= {} if text is None else {path: text}
-        if len(results) > 1:
-            raise EditError(f"a code block may be for {' or '.join(results)}")
-        if not results and paths:
-            raise EditError(f"{', '.join(paths)}: the code block replaces none of its definitions")
-        if not results:
-            raise EditError("a code block names no file")
-        draft.write(*results.popitem())
+                # Larger code can only be a whole file, which needs no parsing.
+                if path.endswith(".py") and draft.exists(path) and len(self.code) <= MAX_CHARACTERS:
+                    proposals.append(self._for_python(draft, path, named, parser, function))
+                else:
+                    proposals.append(self._for_file(draft, path, named))
+            except MismatchError as error:
+                errors.append(error)
+        if not proposals:
+            raise errors[0] if errors else MismatchError(f"{self.name} names no file")
 
-    def _candidates(self, draft: Draft) -> list[str]:
-        """Only the size of a block tells another language's file from an example of its use."""
-        named = []
-        for name in self.mentioned:
-            with suppress(EditError):
-                named += [*filter(draft.exists, [draft.resolve(name)])]
-        language = language_of(self.tag) or self.tag
-        return [
-            path
-            for path in named or filter(draft.exists, draft.shown)
-            if language in ("", language_of(suffix := path.rpartition(".")[2]) or language)
-            and (suffix == "py" or 2 * len(self.code) >= len(draft.read(path)))
-        ]
+        def rank(each: Proposal) -> tuple[bool, ...]:
+            is_certain = each.effect in (Effect.REPLACES, Effect.SHORTENS, Effect.QUOTES)
+            return (
+                is_certain,
+                each.path in named,
+                each.effect is Effect.QUOTES,
+                each.effect is Effect.SUPPLIES,
+                each.effect is not Effect.MAY_REPLACE,
+                not is_certain and draft.is_changed(each.path),
+            )
 
+        highest = max(map(rank, proposals))
+        best = [each for each in proposals if rank(each) == highest]
+        if len(best) > 1 and best[0].effect is not Effect.QUOTES:
+            kind = EditError if best[0].effect is Effect.REPLACES else MismatchError
+            raise kind(f"{self.name} may be for {' or '.join(each.path for each in best)}")
+        is_example = self.is_called_example and not named and not _DEFINITION.search(self.code)
+        if is_example and best[0].effect is Effect.REPLACES:
+            return best[0]._replace(effect=Effect.MAY_REPLACE)
+        return best[0]
 
-def rewrites_in(text: str, draft: Draft) -> list[Rewrite]:
-    """The code blocks of a text. Python also counts without a fence."""
-    if _BARE_PYTHON.match(text) and not re.search(r"(?m)^```", text):
-        return [Rewrite("", text.strip("\n") + "\n", "python")]
-    found, end = [], 0
-    for block in blocks(text):
-        before, _, fence = text[end : block.start].rstrip().rpartition("\n")
-        above, end = before.rstrip().rpartition("\n")[2], block.end
-        path, code = label_in(fence, draft) or label_in(above, draft), block.code
-        first, _, rest = code.partition("\n")
-        if not path and _COMMENT.match(first) and (path := label_in(first, draft)):
-            code = rest
-        if code.strip():
-            found.append(Rewrite(path, code, block.tag, mentioned_in(above)))
-    return found
+    def _has_language_of(self, path: str) -> bool:
+        suffix = path.rpartition(".")[2]
+        language = language_of(suffix)
+        if self.path:  # below a heading, a command or its output is not the file
+            is_script = language == "bash" or not (language or suffix in ("json", "csv"))
+            return is_script or not self.is_command
+        if self.tag in (*_NEUTRAL_TAGS, suffix):
+            return True
+        if suffix == "h":
+            return language_of(self.tag) in ("c", "cpp")
+        return language == language_of(self.tag) and bool(language or not self.is_command)
+
+    def _for_python(
+        self,
+        draft: Draft,
+        path: str,
+        named: Sequence[str],
+        parser: Callable[..., Any],
+        function: str | None,
+    ) -> Proposal:
+        old = draft.read(path)
+        code = plain(self.code)
+        draft.count_search(_PARSING_COST * (old.count("\n") + code.count("\n")))
+        is_quote = self._is_excerpt(draft, path)
+        original = draft.read_original(path)
+        is_named = named == [path]
+        try:
+            found = parser(effect_of, old, original, code, function, is_named, self.is_called_whole)
+        except NoFunctionError as error:
+            if is_quote:
+                return Proposal(path, old, Effect.QUOTES)
+            defined = _DEFINITION.findall(code)[:100]
+            is_edit = any(each in old for each in defined) and self.tag not in _NEUTRAL_TAGS
+            raise (EditError if is_edit else MismatchError)(f"{path}: {error}") from None
+        text, effect, notes = found
+        if is_quote and effect != Effect.QUOTES:
+            effect = self._effect_of_excerpt(old) if text == code else Effect.QUOTES
+        elif effect == Effect.ADDS and self.path:
+            effect = Effect.REPLACES
+        return Proposal(path, self.code if text == code else text, Effect(effect), notes)
+
+    def _for_file(self, draft: Draft, path: str, named: Sequence[str]) -> Proposal:
+        old = draft.read(path) if draft.exists(path) else ""
+        if old and self.is_closed and self._is_excerpt(draft, path):
+            effect = self._effect_of_excerpt(old)
+            is_file = self.path or 2 * len(self.code) >= len(old)
+            return Proposal(path, self.code if is_file else old, effect)
+        is_large = 2 * len(self.code) >= len(old)
+        words = Counter(re.findall(r"\w+", old))
+        shared = words & Counter(re.findall(r"\w+", self.code))
+        is_similar = is_large and 2 * shared.total() > words.total()
+        if self.path:
+            effect = Effect.REPLACES if is_similar or not old else Effect.SHORTENS
+        elif not is_large:
+            raise MismatchError(f"{path}: {self.name} is too short to be the whole file")
+        elif is_similar and (path in named or language_of(self.tag)):
+            effect = Effect.REPLACES
+        elif path in named and self.tag not in _NEUTRAL_TAGS:
+            effect = Effect.SHORTENS
+        else:
+            effect = Effect.MAY_REPLACE
+        kind = EditError if effect is Effect.REPLACES else MismatchError
+        if not self.is_closed:
+            raise kind(f"{path}: {self.name} has no closing fence")
+        is_code = old and language_of(path.rpartition(".")[2])
+        if is_code and (placeholder := placeholder_in(self.code, old)):
+            raise kind(f"{path}: {placeholder!r:.80} stands for code, but a file must be whole")
+        return Proposal(path, self.code, effect)
+
+    def _is_excerpt(self, draft: Draft, path: str) -> bool:
+        """Whether the file has or had exactly these lines, apart from their common indentation."""
+        quoted = lines_of(plain(self.code).strip("\n"))
+        for text in {draft.read(path), draft.read_original(path)} if quoted else ():
+            lines = lines_of(text)
+            for at in positions(lines, quoted, str.strip):
+                draft.count_search(len(quoted))
+                if missing_margin(lines[at : at + len(quoted)], quoted) is not None:
+                    return True
+        return False
+
+    def _effect_of_excerpt(self, old: str) -> Effect:
+        """Most of a file below its label is the file without its first or last lines."""
+        is_most = 2 * len(self.code) > len(old)
+        return Effect.SHORTENS if self.path and is_most else Effect.QUOTES

@@ -68,6 +68,8 @@ class Trial:
     run: Callable[[], Judgement]
     patch: str | None = None
     """The diff of the completion's edits. Completions with the same diff share a judgement."""
+    remark: str = ""
+    """A last line for the diagnostics of this completion, which is not cached."""
 
 
 class Judge(ABC):

@@ -13,6 +13,7 @@ from haloforge.verify.patch.judge import Baseline, PatchedProject
 from haloforge.verify.workplaces import Workplace
 
 NOT_APPLIED = "the edit does not apply: "
+_MAX_NOTES = 5
 
 
 class PatchJudge(ProjectJudge):
@@ -27,8 +28,11 @@ class PatchJudge(ProjectJudge):
             raise ProblemFaultError(f"{AT_FAULT}{error}") from None
         depends_on = [project.version, problem.model_dump(include={*JUDGED_BY, "reference"})]
         changes: Changes = {}
+        notes: list[str] = []
         try:
-            changes = project.changes(answer.code)
+            draft = project.draft(answer.code)
+            changes = draft.changes
+            notes = [*dict.fromkeys(draft.notes)]
             refusal = Judgement(Outcome.NO_CODE, diagnostics="the completion changes nothing")
         except EditError as error:
             refusal = Judgement(Outcome.COMPILE_ERROR, diagnostics=f"{NOT_APPLIED}{error}")
@@ -39,8 +43,15 @@ class PatchJudge(ProjectJudge):
                 return baseline
             return project.judge_changes(changes, baseline) if changes else refusal
 
-        patch = project.diff(changes) or None
-        return Trial(toolchain=project.version, depends_on=depends_on, run=run, patch=patch)
+        if len(notes) > _MAX_NOTES:
+            notes[_MAX_NOTES:] = [f"and {len(notes) - _MAX_NOTES} more"]
+        return Trial(
+            toolchain=project.version,
+            depends_on=depends_on,
+            run=run,
+            patch=project.diff(changes) or None,
+            remark=f"Not applied: {'; '.join(notes)}." if notes else "",
+        )
 
     def check(self, problem: Problem, place: Workplace) -> None:
         PatchedProject(problem, place).check_tests()

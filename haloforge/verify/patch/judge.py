@@ -11,9 +11,9 @@ from typing import NamedTuple
 
 from haloforge.errors import AT_FAULT, InputError, ProblemFaultError
 from haloforge.schema import Outcome, Problem
-from haloforge.verify.edits.completions import changes_of
+from haloforge.verify.edits.completions import changes_of, edited_draft
 from haloforge.verify.edits.diffs import diff_of
-from haloforge.verify.edits.draft import Changes, EditError, changed
+from haloforge.verify.edits.draft import Changes, Draft, EditError, changed, check_folders
 from haloforge.verify.judges.judgement import Judgement
 from haloforge.verify.limits import BoxLimits
 from haloforge.verify.patch.listed import NOT_FOUND, Lists
@@ -78,6 +78,16 @@ class PatchedProject(Project):
         """What a completion changes. Hidden tests are not there yet. Raises EditError."""
         problem = self._problem
         return changes_of(edits, self._tree, problem.solution_files, problem.function, self.parser)
+
+    def draft(self, edits: str) -> Draft:
+        """The same changes, with notes on all that the tests will not see. Raises EditError."""
+        draft = Draft(self._tree, self._problem.solution_files, restored=self._protected)
+        changes = edited_draft(edits, draft, self._problem.function, self.parser).changes
+        kept = {path: new for path, new in changes.items() if path not in self._protected}
+        check_folders(self._tree, kept)  # a restored file may be in the way of a new folder
+        if kept:
+            draft.notes += [f"{path}, which is restored" for path in changes if path not in kept]
+        return draft
 
     def diff(self, changes: Changes) -> str:
         return diff_of(self._tree, changes)

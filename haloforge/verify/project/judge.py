@@ -30,7 +30,7 @@ from haloforge.verify.project.python import as_project
 from haloforge.verify.project.runner import TestResult
 from haloforge.verify.sandbox import INSTALL
 from haloforge.verify.snapshots import project_tree
-from haloforge.verify.splicing.splice import NoFunctionError
+from haloforge.verify.splicing.source import NoFunctionError
 from haloforge.verify.trees import Tree, edited, file_text, packed
 from haloforge.verify.workplaces import Workplace
 

@@ -12,7 +12,7 @@ from typing import Any, TypeVar, cast
 
 from haloforge.errors import InfraError
 from haloforge.verify.limits import compile_limits
-from haloforge.verify.splicing.splice import NoFunctionError
+from haloforge.verify.splicing.source import NoFunctionError
 from haloforge.verify.toolchains import PYTHON
 from haloforge.verify.workplaces import Workplace
 
@@ -21,7 +21,7 @@ _SECONDS, _OUTPUT_KB = 600, 2**19  # enough to outline the largest project
 _SCRIPT = """
 import importlib, json, os, sys
 sys.path[:] = [os.getcwd(), *(path for path in sys.path if "packages" not in path)]
-from haloforge.verify.splicing.splice import NoFunctionError
+from haloforge.verify.splicing.source import NoFunctionError
 module, name, arguments = json.load(sys.stdin)
 try:
     print(json.dumps([getattr(importlib.import_module(module), name)(*arguments), None]))

@@ -29,7 +29,7 @@ from haloforge.verify.project.runner import (
     TestResult,
     announced_results,
 )
-from haloforge.verify.splicing.merging import with_doctests_of
+from haloforge.verify.splicing.doctests import with_doctests_of
 from haloforge.verify.trees import Tree, file_text
 from haloforge.verify.workplaces import Workplace
 from haloforge.verify.workspace.collect import PROJECT

@@ -1,1 +1,1 @@
-"""Finds one function in a Python file, and puts a completion in its place."""
+"""Finds the definitions of a Python file, and puts those of a completion in their place."""

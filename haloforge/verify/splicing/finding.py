@@ -7,7 +7,7 @@ from textwrap import dedent
 from haloforge.errors import UNPARSED
 from haloforge.verify.blocks import answer_text, blocks
 from haloforge.verify.splicing.functions import functions_in, is_stub, parsed, short_name
-from haloforge.verify.splicing.splice import MAX_CHARACTERS
+from haloforge.verify.splicing.source import MAX_CHARACTERS
 
 _TAGS = re.compile(r"(?i)(?:py|python\d?|text|)")
 _MOST_BLOCKS = 10

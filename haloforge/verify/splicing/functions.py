@@ -1,17 +1,22 @@
 """Names and finds the functions and methods of a Python file."""
 
 import ast
+import builtins
 import functools
 import importlib.util
 import warnings
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from haloforge.errors import UNPARSED
 from haloforge.syntax import PARSER_LOCK, parse_module
 
 Definition = ast.FunctionDef | ast.AsyncFunctionDef
+Import = ast.Import | ast.ImportFrom
+Assignment = ast.Assign | ast.AnnAssign
+_BUILTINS = {*dir(builtins), "__file__"}
+_ROLES = {"setter", "deleter", "overload", "register"}
 
 
 class Function(NamedTuple):
@@ -79,6 +84,42 @@ def docstring_and_body(node: Definition | ast.ClassDef) -> tuple[list[ast.stmt],
     return node.body[:split], node.body[split:]
 
 
+def docstrings(top: ast.AST) -> Iterator[tuple[str, ast.Constant]]:
+    """Each docstring with the name of its owner. A property has that of its getter."""
+    found = [("", top)]
+    for name, node in found:  # it grows; a long chain of `elif` is too deep for recursion
+        if (
+            isinstance(node, Definition | ast.ClassDef | ast.Module)
+            and ast.get_docstring(node) is not None
+        ):
+            yield name, vars(node.body[0])["value"]
+        for child in ast.iter_child_nodes(node):
+            if not isinstance(child, Definition | ast.ClassDef):
+                found.append((name, child))
+            elif not {"setter", "deleter"} & {getattr(d, "attr", "") for d in child.decorator_list}:
+                found.append((f"{name}.{child.name}", child))
+
+
+def decorator_name(decorator: ast.expr) -> str:
+    """A decorator's name without its module and arguments."""
+    return ast.unparse(decorator).partition("(")[0].rpartition(".")[2]
+
+
+def role_of(node: Definition) -> set[str]:
+    """The decorators that tell definitions of the same name apart."""
+    return {*map(decorator_name, node.decorator_list)} & _ROLES
+
+
+def is_method(node: ast.stmt) -> bool:
+    """Whether a definition belongs in a class, wherever it stands."""
+    if not isinstance(node, Definition):
+        return False
+    first = [each.arg for each in (*node.args.posonlyargs, *node.args.args)][:1]
+    return first in (["self"], ["cls"]) or "staticmethod" in map(
+        decorator_name, node.decorator_list
+    )
+
+
 def is_stub(node: Definition) -> bool:
     """Whether a function has only a docstring, `pass`, `...` or `raise NotImplementedError`."""
     return all(map(_is_placeholder, node.body))
@@ -110,6 +151,26 @@ def bound_names(statement: ast.stmt) -> set[str]:
         elif isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store):
             names.add(node.id)
     return names
+
+
+def names_of(statements: Iterable[ast.stmt]) -> set[str]:
+    """The names that any of the statements define."""
+    return set[str]().union(*map(bound_names, statements))
+
+
+def free_names(*statements: ast.stmt) -> set[str]:
+    """The names that statements use, without those that they define anywhere."""
+    defined = set()
+    for node in (node for each in statements for node in ast.walk(each)):
+        if isinstance(node, ast.arg):
+            defined.add(node.arg)
+        elif isinstance(node, ast.alias):
+            defined.add((node.asname or node.name).partition(".")[0])
+        elif isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store):
+            defined.add(node.id)
+        else:
+            defined.add(getattr(node, "name", ""))
+    return used_names(*statements) - defined - _BUILTINS
 
 
 def used_names(*nodes: ast.AST) -> set[str]:

@@ -1,219 +1,358 @@
-"""Puts the definitions of a code block into a Python file, and leaves all other lines as they are.
+"""Puts statements into a Python file, and leaves all other lines as they are.
 
-Unlike `splice.py`, it finds out which definitions are meant, and its result gives a small diff.
+Each replaces the statement that defines the same thing, or is added. `code_blocks.py` chooses the
+statements of an edit, and `splice.py` those of a completion for one function.
 """
 
 import ast
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
+import copy
+import re
+from collections import defaultdict
+from collections.abc import Sequence
+from functools import cache
 
-from haloforge.errors import UNPARSED
+from haloforge.verify.splicing.extent import (
+    has_elisions,
+    header_of,
+    is_elided,
+    is_whole_class,
+    placeholder_in,
+)
 from haloforge.verify.splicing.functions import (
+    Assignment,
     Definition,
+    Import,
     bound_names,
     docstring_and_body,
     first_line,
     functions_in,
+    in_scope,
+    is_method,
     is_stub,
     module_of,
-    parsed,
+    role_of,
     used_names,
 )
-from haloforge.verify.splicing.splice import MAX_CHARACTERS, Import, NoFunctionError
+from haloforge.verify.splicing.source import NoFunctionError, PythonSource, last_line
 
-_MAX_DEFINITIONS = 500
-_BOM = "\ufeff"
-_Assignment = ast.Assign | ast.AnnAssign
-_Documented = Definition | ast.ClassDef | ast.Module
+Scope = ast.Module | ast.ClassDef
 
 
-def merged(text: str, code: str, function: str | None, is_labelled: bool) -> str | None:
-    """The file `text` with the definitions in `code`, or None if that replaces none. Code that
-    lacks nothing of the file is the whole file. `function` decides between definitions of the same
-    name. Raises NoFunctionError."""
-    text = text.removeprefix(_BOM)
-    module, code = _module(text), code.replace("\r", "")
-    first = next((line for line in code.split("\n") if line.lstrip()[:1] not in ("", "#")), "")
-    source = f"if 1:\n{code}" if first[:1].isspace() else code
-    try:
-        block = parsed(source)
-        if source != code:
-            block.body[:1] = vars(block.body[0])["body"]
-        elif _is_whole(block, module, is_labelled):
-            return code
-        if len(code) > MAX_CHARACTERS or _size(block) > _MAX_DEFINITIONS:
-            limit = f"{MAX_CHARACTERS:,} characters and {_MAX_DEFINITIONS} definitions"
-            raise NoFunctionError(f"a part of a file may have at most {limit}")
-        merge = _Merge(text.split("\n"), source.split("\n"), module, function)
-        return merge.result(block.body)
-    except UNPARSED as error:
-        raise NoFunctionError(f"{type(error).__name__}: {error}") from None
+class Merge:
+    """Merges statements of `source` into the file `text`. `function` decides between definitions
+    of the same name. Unless it `is_literal`, decorators and members that are left out stay."""
 
+    def __init__(
+        self, text: str, source: PythonSource, function: str | None, is_literal: bool = False
+    ) -> None:
+        self.module = module_of(text)
+        self._file = PythonSource(text.split("\n"), self.module.body)
+        self._source = source
+        self._is_literal = is_literal
+        self._functions = functions_in(self.module)
+        self._hint = self._functions.get(function or "")
+        self._spans: defaultdict[tuple[int, int], list[str]] = defaultdict(list)
+        """The lines that take the place of each slice of the file's lines."""
+        self._identity = cache(_identity)
+        self._bound = cache(bound_names)
+        self._used = cache(used_names)
+        self.has_replaced = False
 
-def with_doctests_of(original: str, text: str) -> str:
-    """`text` with the docstrings of `original` that have examples."""
-    old = dict(_docstrings(_module(original)))
-    lines = text.removeprefix(_BOM).encode(errors="surrogateescape").splitlines(True)
-    for name, node in sorted(_docstrings(_module(text)), key=lambda each: -each[1].lineno):
-        if name in old and ">>>" in str(value := old[name].value) and node.value != value:
-            start, end = node.lineno - 1, node.end_lineno or 0
-            head, tail = lines[start][: node.col_offset], lines[end - 1][node.end_col_offset :]
-            lines[start:end] = [head + repr(value).encode() + tail]
-    return b"".join(lines).decode(errors="surrogateescape")
+    def text(self) -> str:
+        """The file with all changes. Raises NoFunctionError if two of them overlap."""
+        lines: list[str] = []
+        done = 0
+        for (start, end), new in sorted(self._spans.items()):
+            if start < done:
+                raise NoFunctionError(f"the code changes line {start + 1} twice")
+            lines += [*self._file.lines[done:start], *new]
+            done = end
+        return "\n".join([*lines, *self._file.lines[done:]])
 
+    def merge(self, statements: Sequence[ast.stmt], scope: Scope) -> None:
+        """Replaces or adds each of the statements. Raises NoFunctionError."""
+        statements = [each for each in statements if not _says_nothing(each)]
+        replaced = {}
+        for new in statements:
+            if old := self.counterpart(new, scope):
+                self.replace(old, new)
+                replaced[new] = old
+        methods = [each for each in statements if is_method(each) and each not in replaced]
+        if methods and scope is self.module and (owner := self._owner(methods, replaced)):
+            self.add(methods, owner, {})
+            statements = [each for each in statements if each not in methods]
+        self.add(statements, scope, replaced)
 
-def _module(text: str) -> ast.Module:
-    """Each byte that is not UTF-8 becomes one question mark, so positions do not change."""
-    return module_of(text.removeprefix(_BOM).encode(errors="replace").decode())
-
-
-def _docstrings(top: ast.AST) -> Iterator[tuple[str, ast.Constant]]:
-    """Each docstring with the name of its owner. A property has that of its getter."""
-    found = [("", top)]
-    for name, node in found:  # it grows; a long chain of `elif` is too deep for recursion
-        if isinstance(node, _Documented) and ast.get_docstring(node) is not None:
-            yield name, vars(node.body[0])["value"]
-        for child in ast.iter_child_nodes(node):
-            if not isinstance(child, Definition | ast.ClassDef):
-                found.append((name, child))
-            elif not {"setter", "deleter"} & {getattr(d, "attr", "") for d in child.decorator_list}:
-                found.append((f"{name}.{child.name}", child))
-
-
-def _size(scope: ast.Module | ast.ClassDef) -> int:
-    return sum(_size(each) if isinstance(each, ast.ClassDef) else 1 for each in scope.body)
-
-
-def _names(statements: Sequence[ast.stmt]) -> set[str]:
-    return set[str]().union(*map(bound_names, statements))
-
-
-def _is_whole(block: ast.Module, module: ast.Module, is_labelled: bool) -> bool:
-    """Without a label, one function is never a file: it may come with an example of its use."""
-    own = _names([each for each in module.body if not isinstance(each, Import)])
-    needed = own | (_names(module.body) & used_names(block))
-    functions = functions_in(module).keys()
-    is_complete = needed <= _names(block.body) and functions <= functions_in(block).keys()
-    return is_complete and (is_labelled or len(own) > 1)
-
-
-@dataclass
-class _Merge:
-    old_lines: list[str]
-    new_lines: list[str]
-    module: ast.Module
-    function: str | None
-    spans: dict[tuple[int, int], list[str]] = field(default_factory=dict)
-    """The lines that take the place of each slice of `old_lines`."""
-
-    def result(self, statements: Sequence[ast.stmt]) -> str | None:
-        if not self._merge(statements, self.module):
+    def counterpart(self, new: ast.stmt, scope: Scope) -> ast.stmt | None:
+        """The statement that `new` replaces. A method is found without its class too."""
+        if isinstance(new, Import):
             return None
-        lines = list(self.old_lines)
-        for (start, end), new in sorted(self.spans.items(), reverse=True):
-            lines[start:end] = new
-        return "\n".join(lines)
-
-    def _merge(self, statements: Sequence[ast.stmt], scope: ast.Module | ast.ClassDef) -> bool:
-        """Returns whether anything was replaced. Additions go before the first such place."""
-        pairs = {new: self._counterpart(new, scope) for new in statements}
-        replaced = [old for new, old in pairs.items() if old and self._replace(old, new)]
-        if isinstance(scope, ast.ClassDef):
-            replaced = replaced or scope.body[-1:]
-        if not replaced:
-            return False
-        anchor = min(replaced, key=first_line)
-        top = next(each for each in scope.body if (each.end_lineno or 0) >= anchor.lineno)
-        known = _names(scope.body)
-        others = [new for new, old in pairs.items() if not old and bound_names(new) - known]
-        kept = [
-            new for new, old in pairs.items() if old or isinstance(new, Definition | ast.ClassDef)
-        ]
-        for new in reversed(others):
-            is_used = scope is not self.module or bound_names(new) & used_names(*kept)
-            if new in kept or (is_used and isinstance(new, Import | _Assignment | ast.Try)):
-                kept.append(new)
-                place = anchor if _is_method(new) else top
-                at = first_line(place) - 1
-                self.spans.setdefault((at, at), [])[:0] = [*self._indented(new, place), ""]
-        return True
-
-    def _counterpart(self, new: ast.stmt, scope: ast.Module | ast.ClassDef) -> ast.stmt | None:
         if not isinstance(new, Definition):
-            kind = ast.ClassDef if isinstance(new, ast.ClassDef) else _Assignment
-            names = isinstance(new, kind) and bound_names(new)
-            same = [
-                old for old in scope.body if isinstance(old, kind) and bound_names(old) == names
-            ]
-            return same[-1] if names and same else None
-        functions = functions_in(self.module)
-        found = [each for each in functions.values() if each.node.name == new.name]
+            same = [old for old in scope.body if self._identity(old) == self._identity(new)]
+            same = [old for old in same if ast.dump(old) == ast.dump(new)] or same
+            return same[-1] if same else self._of_another_kind(new, scope)
+        found = [each for each in self._functions.values() if each.node.name == new.name]
         if scope is not self.module:
             found = [each for each in found if each.classes[-1:] == (scope,)]
-        decorators, hint = _decorators(new), functions.get(self.function or "")
-        found = [each for each in found if _is_method(each.node) == _is_method(new)] or found
-        found = [e for e in found if decorators and _decorators(e.node) == decorators] or found
-        found = [each for each in found if each == hint] or found
+        if new.decorator_list:
+            found = [each for each in found if _role(each.node) == _role(new)]
+        found = [each for each in found if is_method(each.node) == is_method(new)] or found
+        found = [each for each in found if each.node is (self._hint and self._hint.node)] or found
         found = [each for each in found if not is_stub(each.node)] or found
+        if len({each.classes for each in found}) == 1:  # such as a getter and its setter
+            arguments = ast.dump(new.args)
+            found = [each for each in found if ast.dump(each.node.args) == arguments] or found
         if len(found) > 1:
             raise NoFunctionError(f"`{new.name}` matches {len(found)} definitions; give its class")
-        return found[0].node if found else None
+        return found[0].node if found else self._of_another_kind(new, scope)
 
-    def _replace(self, old: ast.stmt, new: ast.stmt) -> bool:
-        if isinstance(old, ast.ClassDef) and isinstance(new, ast.ClassDef):
-            return self._merge(new.body, old)
-        lines, start = self._indented(new, old), first_line(old)
-        if isinstance(old, Definition) and isinstance(new, Definition):
-            if ast.unparse(new.body[-1]) == "...":  # it stands for code that stays
-                return False
-            start = start if new.decorator_list else old.lineno
-            self._keep_docstring(old, new, lines)
-        self.spans[start - 1, old.end_lineno or 0] = lines
-        return True
+    def _of_another_kind(self, new: ast.stmt, scope: Scope) -> ast.stmt | None:
+        """A function, a class and a variable of one name replace each other, unless the new one
+        wraps the old one."""
+        kinds = Definition | ast.ClassDef | Assignment
+        names = self._bound(new) if isinstance(new, kinds) else set()
+        if not names or names & _needed_at_once(new) or (is_method(new) and scope is self.module):
+            return None
+        others = (
+            old for old in scope.body if isinstance(old, kinds) and type(old) is not type(new)
+        )
+        return next((old for old in others if self._bound(old) == names), None)
 
-    def _keep_docstring(self, old: Definition, new: Definition, lines: list[str]) -> None:
-        docstring, body = docstring_and_body(old)[0], new.body[0]
-        if not docstring or docstring_and_body(new)[0]:
+    def replace(self, old: ast.stmt, new: ast.stmt) -> None:
+        """Puts `new` in the place of `old`. A docstring and decorators that it lacks stay."""
+        self._check_own_lines(old)
+        if isinstance(new, Definition) and is_elided(new, old):
+            if not is_stub(new):
+                raise NoFunctionError(f"`{new.name}` has `...` in place of code, but must be whole")
             return
-        first, *rest = self.old_lines[docstring[0].lineno - 1 : docstring[0].end_lineno]
-        before = (
-            first[: docstring[0].col_offset] + self.new_lines[body.lineno - 1][: body.col_offset]
-        )
-        if before.isspace():
-            at = first_line(body) - first_line(new)
-            first = _margin(lines[at]) + first.lstrip()
-            while lines[at - 1].lstrip()[:1] in ("", "#"):
-                at -= 1
-            lines[at:at] = [first, *rest]
+        self.has_replaced = True
+        if (
+            isinstance(old, ast.ClassDef)
+            and isinstance(new, ast.ClassDef)
+            and self._is_part(new, old)
+        ):
+            self._replace_header(old, new)
+            self.merge(new.body, old)
+        else:
+            self.overwrite(old, new)
 
-    def _indented(self, new: ast.stmt, like: ast.stmt) -> list[str]:
-        """The lines of `new` at the indentation of `like`. The lines of strings stay."""
-        have, want = (
-            _margin(self.new_lines[new.lineno - 1]),
-            _margin(self.old_lines[like.lineno - 1]),
-        )
-        strings = {n for n in ast.walk(new) if isinstance(n, ast.Constant | ast.JoinedStr)}
-        strings -= {node for _, node in _docstrings(new)}
-        inside = {at for n in strings for at in range(n.lineno, n.end_lineno or 0)}
-        lines = [*enumerate(self.new_lines)][first_line(new) - 1 : new.end_lineno]
-        return [
-            want + line[len(have) :]
-            if at not in inside and line and line.startswith(have)
-            else line
-            for at, line in lines
-        ]
+    def overwrite(self, old: ast.stmt, new: ast.stmt) -> None:
+        """The same without looking for parts that were left out of its body."""
+        lines = self._source.moved(new, self._file.margin(old))
+        if isinstance(old, Definition | ast.ClassDef) and isinstance(
+            new, Definition | ast.ClassDef
+        ):
+            self._keep_docstring(old, new, lines)
+            if not (new.decorator_list or self._is_literal):
+                lines[:0] = self._file.lines[first_line(old) - 1 : old.lineno - 1]
+        self._spans[first_line(old) - 1, last_line(old)] = lines
+
+    def add(
+        self, statements: Sequence[ast.stmt], scope: Scope, replaced: dict[ast.stmt, ast.stmt]
+    ) -> None:
+        """Adds the statements that have not `replaced` one. Each goes beside its neighbours among
+        them, but before the code that uses it and after the definitions that it needs."""
+        if scope is self.module:
+            self._add_imports([each for each in statements if isinstance(each, Import)])
+            statements = [each for each in statements if not isinstance(each, Import)]
+        tops = {
+            new: next(each for each in scope.body if last_line(each) >= old.lineno)
+            for new, old in replaced.items()
+        }
+        places = self._beside_neighbours(statements, scope, tops)
+        if not places:
+            return
+        if isinstance(scope, ast.ClassDef):
+            self._check_own_lines(scope.body[0])
+        users = {each: self._start(each) for each in scope.body}
+        users |= {new: self._start(top) for new, top in tops.items()}
+        for new in reversed(places):
+            if not isinstance(new, ast.AnnAssign) or scope is self.module:  # fields have an order
+                names = self._bound(new) if not isinstance(new, ast.AugAssign) else set()
+                uses = (at for each, at in users.items() if names & self._used(each))
+                places[new] = users[new] = min([places[new], *uses])
+        ends = {name: last_line(each) for each in scope.body for name in self._bound(each)}
+        margin = self._file.margin(scope.body[0]) if scope.body else ""
+        for new, place in places.items():
+            at = max([place, *(ends.get(name, 0) for name in _needed_at_once(new))])
+            ends |= dict.fromkeys(self._bound(new), at)
+            self._insert(at, new, margin)
+
+    def _beside_neighbours(
+        self, statements: Sequence[ast.stmt], scope: Scope, tops: dict[ast.stmt, ast.stmt]
+    ) -> dict[ast.stmt, int]:
+        body = [each for each in scope.body if not is_main_guard(each)]
+        at = last_line(body[-1]) if body else 0
+        if tops and scope is self.module:
+            at = self._start(next(iter(tops.values())))
+        fields = [each for each in scope.body if isinstance(each, Assignment)]
+        places: dict[ast.stmt, int] = {}
+        for new in statements:
+            if new in tops:
+                at = last_line(tops[new])
+            elif scope is not self.module and isinstance(new, Assignment) and fields:
+                places[new] = last_line(fields[-1])
+            else:
+                places[new] = at
+        return places
+
+    def _insert(self, at: int, new: ast.stmt, margin: str) -> None:
+        lines = self._source.moved(new, margin)
+        gap = [""] * (1 if margin else 2)
+        if at and self._file.lines[at - 1].strip():
+            lines = [*gap, *lines] if isinstance(new, Definition | ast.ClassDef) else lines
+        else:
+            lines += gap
+        self._spans[at, at] += lines
+
+    def _add_imports(self, imports: Sequence[Import]) -> None:
+        """An import replaces those that give another meaning to its name."""
+        body = self.module.body
+        tried = [node for each in body if isinstance(each, ast.Try) for node in in_scope(each)]
+        old = [each for each in (*body, *tried) if isinstance(each, Import)]
+        present = {_meaning(each, alias) for each in old for alias in each.names}
+        rebound = set()
+        for each in imports:
+            aliases = [alias for alias in each.names if _meaning(each, alias) not in present]
+            if not aliases:
+                continue
+            new = with_aliases(each, aliases)
+            names = {alias.asname or alias.name for alias in aliases} - {"*"}
+            earlier = [last_line(top) for top in body if names & self._bound(top)]
+            at = max(earlier, default=self._after_imports(is_future(new)))
+            self._spans[at, at].append(ast.unparse(new))
+            rebound |= names
+        for each in old:
+            aliases = [alias for alias in each.names if (alias.asname or alias.name) not in rebound]
+            if aliases != each.names and each in body and not self._file.shares_line(each):
+                rest = [ast.unparse(with_aliases(each, aliases))] if aliases else []
+                self._spans[each.lineno - 1, last_line(each)] = rest
+                self.has_replaced = True
+
+    def _after_imports(self, only_future: bool) -> int:
+        """The line after the docstring and the imports with which the file begins."""
+        body = self.module.body
+        at = self._start(body[0]) if body else 0
+        for each in body:
+            is_import = is_future(each) if only_future else isinstance(each, Import)
+            if not (is_import or _says_nothing(each)):
+                break
+            at = last_line(each)
+        return at
+
+    def _start(self, node: ast.stmt) -> int:
+        """The index of a statement's first line, or of the comment that introduces it."""
+        lines = self._file.lines
+        start = at = first_line(node) - 1
+        while at and lines[at - 1].startswith(f"{self._file.margin(node)}#"):
+            at -= 1
+        is_comment = not re.search("\"{3}|'{3}", "".join(lines[at:start]))
+        return at if at > 1 and is_comment else start
+
+    def _owner(
+        self, methods: Sequence[ast.stmt], replaced: dict[ast.stmt, ast.stmt]
+    ) -> ast.ClassDef | None:
+        """The class of new methods that come without one, or None if they are functions."""
+        names = {name for each in methods for name in bound_names(each)}
+        functions = [each for each in self._functions.values() if each.classes]
+        near = [each for each in functions if each.node in replaced.values()]
+        near = near or [each for each in functions if each.node.name in names or each == self._hint]
+        if not near and names & used_names(*replaced):
+            return None
+        owners = {each.classes[-1] for each in near}
+        owners = owners or {each for each in self.module.body if isinstance(each, ast.ClassDef)}
+        if len(owners) > 1:
+            raise NoFunctionError(f"`{min(names)}` is a new method; give its class")
+        return owners.pop() if owners else None
+
+    def _is_part(self, new: ast.ClassDef, old: ast.ClassDef) -> bool:
+        if placeholder_in(self._source.text(new), self._file.text(old)):
+            return True
+        if self._is_literal and not has_elisions(new.body, old.body):
+            return False
+        # A prompt that asks for one method shows only a part of its class.
+        is_shown_in_part = self._hint is not None and old in self._hint.classes
+        return is_shown_in_part or not is_whole_class(new, old)
+
+    def _replace_header(self, old: ast.ClassDef, new: ast.ClassDef) -> None:
+        header = copy.copy(new if new.bases or new.keywords else old)
+        header.decorator_list = new.decorator_list or old.decorator_list
+        header.body = [ast.Pass()]
+        if header_of(header) != header_of(old):
+            self._check_own_lines(old.body[0])
+            lines = [self._file.margin(old) + line for line in ast.unparse(header).split("\n")]
+            self._spans[first_line(old) - 1, self._start(old.body[0])] = lines[:-1]
+
+    def _keep_docstring(
+        self, old: Definition | ast.ClassDef, new: Definition | ast.ClassDef, lines: list[str]
+    ) -> None:
+        docstring = docstring_and_body(old)[0]
+        body = new.body[0]
+        if not docstring or docstring_and_body(new)[0] or self._source.shares_line(body):
+            return
+        at = first_line(body) - first_line(new)
+        margin = lines[at].removesuffix(lines[at].lstrip())
+        while lines[at - 1].lstrip()[:1] in ("", "#"):
+            at -= 1
+        lines[at:at] = self._file.moved(docstring[0], margin)
+
+    def _check_own_lines(self, old: ast.stmt) -> None:
+        if self._file.shares_line(old):
+            raise NoFunctionError(f"line {old.lineno} has several statements; use another format")
 
 
-def _margin(line: str) -> str:
-    return line[: len(line) - len(line.lstrip())]
+def with_aliases(statement: Import, aliases: list[ast.alias]) -> Import:
+    """A copy of an import with only these names."""
+    reduced = copy.copy(statement)
+    reduced.names = aliases
+    return reduced
 
 
-def _decorators(node: Definition) -> list[str]:
-    return [*map(ast.unparse, node.decorator_list)]
+def is_future(statement: ast.stmt) -> bool:
+    return getattr(statement, "module", "") == "__future__"
 
 
-def _is_method(node: ast.stmt) -> bool:
-    if not isinstance(node, Definition):
-        return False
-    first = [each.arg for each in (*node.args.posonlyargs, *node.args.args)][:1]
-    return first in (["self"], ["cls"]) or "staticmethod" in _decorators(node)
+def is_main_guard(statement: ast.stmt) -> bool:
+    return isinstance(statement, ast.If) and "__name__" in used_names(statement.test)
+
+
+def _says_nothing(node: ast.stmt) -> bool:
+    is_constant = isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)
+    return is_constant or isinstance(node, ast.Pass)
+
+
+def _meaning(statement: Import, alias: ast.alias) -> str:
+    return ast.unparse(with_aliases(statement, [alias]))
+
+
+def _identity(node: ast.stmt) -> str:
+    """What a statement defines. One that defines nothing is known by its first line."""
+    if isinstance(node, Definition | ast.ClassDef):
+        return f"{type(node).__name__} {node.name}"
+    if isinstance(node, Assignment):
+        targets = node.targets if isinstance(node, ast.Assign) else [node.target]
+        return " = ".join(map(ast.unparse, targets)) + " ="
+    if isinstance(node, ast.Try):
+        return f"try {sorted(bound_names(node)) or ast.unparse(node)}"
+    return ast.unparse(node).partition("\n")[0]
+
+
+def _role(node: Definition) -> list[str]:
+    """What tells a definition from others of its name, such as its registered type."""
+    role = role_of(node)
+    if role & {"overload", "register"}:
+        types = filter(None, (each.annotation for each in node.args.args))
+        return [*map(ast.unparse, (*node.decorator_list, *types))]
+    return sorted(role)
+
+
+def _needed_at_once(node: ast.stmt) -> set[str]:
+    """The names that must be defined when a statement runs. A function's body runs later."""
+    if isinstance(node, Definition):
+        return used_names(node.args, *node.decorator_list, *filter(None, [node.returns]))
+    if isinstance(node, ast.ClassDef):
+        header = used_names(*node.decorator_list, *node.bases, *node.keywords)
+        return header.union(*map(_needed_at_once, node.body))
+    if isinstance(node, Assignment) and node.value:
+        return used_names(node.value) | (used_names(node) - bound_names(node))
+    return used_names(node)

@@ -148,3 +148,22 @@ def test_a_long_parameter_may_be_listed_as_any_version_of_pytest_names_it(case):
     row = ROW | {"files": files, "pass_to_pass": [f"{path}::test_same[{case}"]}
     verdicts = [judged(row, replace(SOURCE, "a * b", result)) for result in ("b + a", "3")]
     assert [each["outcome"] for each in verdicts] == ["passed", "wrong_answer"], verdicts
+
+
+def test_what_is_not_applied_is_named_in_the_verdict():
+    edits = FIX + replace("tests/test_old.py", "assert False", "pass")
+    restored = "tests/test_old.py, which is restored."
+    assert judged(ROW, edits)["diagnostics"] == f"Not applied: {restored}"
+    verdict = judged(ROW, f"{edits}```python\nprint(add(1, 2))\n```")
+    assert verdict["outcome"] == "passed"
+    assert verdict["diagnostics"] == (
+        "Not applied: the code block that begins with 'print(add(1, 2))', which was read as an "
+        f"explanation; {restored}"
+    )
+
+
+def test_carriage_returns_in_a_test_patch_reach_the_tests():
+    test = "from calc.core import add\ndef test_different():\n"
+    test += "    assert len(open('checks/a.csv', 'rb').read()) == add(1, 2)\n"
+    row = ROW | {"hidden_files": {HIDDEN: test}, "test_patch": diff("checks/a.csv", None, "a\r\n")}
+    assert judged(row, FIX)["outcome"] == "passed"

@@ -12,6 +12,7 @@ from haloforge.schema import is_inside
 from haloforge.verify.edits.completions import as_replacements, changes_of
 from haloforge.verify.edits.diffs import diff_of
 from haloforge.verify.edits.draft import EditError, changed
+from tests.support.edit_formats import difference
 from tests.support.patches import replace
 
 CART = '''\
@@ -100,7 +101,7 @@ def test_each_form_gives_the_same_file(form, line_end):
         (replace("../x.py", "", "b"), "leaves the project"),
         ("/etc/x.py\n```\nx\n```", "leaves the project"),
         ("--- /dev/null\n+++ b/a/../../x\n@@ -0,0 +1 @@\n+x\n", "leaves the project"),
-        ("diff --git a/x b/x\nnew file mode 120000\n", "links and binary files"),
+        ("diff --git a/x b/x\nnew file mode 120000\n", "links and submodules"),
         (replace("link/x.py", "", "b"), "because link exists"),
         ("diff --git a/src b/src\nnew file mode 100644\n", "because src/cart.py exists"),
         (replace("x" * 300 + ".py", "", "b"), "not a valid path"),
@@ -136,10 +137,6 @@ TEXTS = st.builds(
     st.sampled_from(["\n", "\n", ""]),
 )
 TREES = st.dictionaries(st.sampled_from(["x.txt", "a/x.txt", "b/é y.txt"]), TEXTS)
-
-
-def difference(old, new):
-    return {path: new.get(path) for path in sorted(old | new) if old.get(path) != new.get(path)}
 
 
 @given(TREES, TREES)
@@ -188,4 +185,4 @@ def test_any_text_changes_files_inside_or_is_refused(lines):
 @pytest.mark.parametrize("head", [b"\xef\xbb\xbf", b"# coding: latin-1\n# caf\xe9\n"])
 def test_a_function_is_replaced_in_a_file_of_any_encoding(head):
     changes = changes_of(METHOD, {PATH: head + CART.encode()}, [PATH])
-    assert changes == {PATH: head.removeprefix(b"\xef\xbb\xbf") + FIXED.encode()}
+    assert changes == {PATH: head + FIXED.encode()}

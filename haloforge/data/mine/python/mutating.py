@@ -8,7 +8,7 @@ from itertools import accumulate
 from haloforge.data.mutations import Mutation, mutations
 from haloforge.errors import UNPARSED
 from haloforge.languages import LANGUAGES
-from haloforge.verify.edits.draft import lines_of
+from haloforge.verify.edits.lines import lines_of
 from haloforge.verify.splicing.functions import docstring_and_body, parsed
 
 _NEGATIONS = (

@@ -1,0 +1,143 @@
+"""The format of OpenAI's `apply_patch` tool, which begins with `*** Begin Patch`."""
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+
+from haloforge.verify.edits.cursor import Cursor
+from haloforge.verify.edits.draft import Draft, EditError, MismatchError, encoded
+from haloforge.verify.edits.encoding import ending_like, plain
+from haloforge.verify.edits.hunks import apply_at, joined, matches
+from haloforge.verify.edits.labels import Labels
+from haloforge.verify.edits.lines import lines_of
+
+_BEGIN = "*** Begin Patch"
+_END = "*** End Patch"
+_END_OF_FILE = "*** End of File"
+_MOVE = "*** Move to:"
+FILE_HEADER = re.compile(r"\*\*\* (Add|Update|Delete) File:(.*)")
+
+
+@dataclass
+class Section:
+    """Marked lines as in a hunk. In place of line numbers, `anchors` quote lines above them."""
+
+    anchors: list[str] = field(default_factory=list)
+    lines: list[str] = field(default_factory=list)
+    ends_file: bool = False
+
+    def apply(self, lines: list[str], start: int, draft: Draft) -> int:
+        """Changes the first match from `start` on, as OpenAI's tool does, or else the only one.
+        Returns the index at which the search for the next section begins."""
+        marked = [line[0] + plain(line[1:]) if line.strip("\r\n") else " \n" for line in self.lines]
+        num_old = sum(line[0] != "+" for line in marked)
+        draft.count_search(len(lines) * len(self.anchors))
+        after = self._after_anchors(lines, start)
+        if not num_old:
+            if after is None:
+                raise MismatchError(f"follows {self.anchors[-1]!r:.80}, which the file lacks")
+            if self.anchors and not self.ends_file:
+                return apply_at(lines, after, marked)
+            apply_at(lines, len(lines), marked)
+            return start
+        found = matches(lines, marked, draft.count_search)
+        if self.ends_file and len(lines) - num_old in found:
+            found = [len(lines) - num_old]
+        elif after is not None and self.anchors:  # the context may repeat its anchor
+            found = [at for at in found if at >= after - 1][:1]
+        elif after is not None:
+            found = [at for at in found if at >= after][:1] or found
+        if len(found) != 1:
+            reason = f"matches {len(found)} places" if found else "does not match the file"
+            raise MismatchError(reason)
+        return apply_at(lines, found[0], marked)
+
+    def _after_anchors(self, lines: Sequence[str], start: int) -> int | None:
+        for anchor in self.anchors:
+            found = [at for at, line in enumerate(lines) if line.strip().startswith(anchor)]
+            found = [at for at in found if lines[at].strip() == anchor] or found
+            if not found:
+                return None
+            start = next((at for at in found if at >= start), found[-1]) + 1
+        return start
+
+
+@dataclass
+class FileOperation:
+    """Adds, updates or deletes one file."""
+
+    action: str
+    path: str
+    moved_to: str = ""
+    sections: list[Section] = field(default_factory=list)
+
+    @property
+    def marked_lines(self) -> list[str]:
+        return [line for section in self.sections for line in section.lines]
+
+    def apply(self, draft: Draft) -> None:
+        if self.action == "Add":
+            text = "".join(line.removeprefix("+") for line in self.marked_lines)
+            draft.write(draft.new_path(self.path), text)
+            return
+        path = draft.resolve(self.path)
+        old = draft.read(path)
+        if self.action == "Delete":
+            draft.write(path, None)
+            return
+        if not (self.moved_to or self.marked_lines):
+            raise EditError(f"{path}: the update has no lines")
+        lines = lines_of(old)
+        start = 0
+        for number, section in enumerate(self.sections, 1):
+            try:
+                start = section.apply(lines, start, draft)
+            except MismatchError as error:
+                raise MismatchError(f"{path}: section {number} {error}") from None
+        content = encoded(path, ending_like(old, joined(lines)), draft.read_bytes(path))
+        target = draft.new_path(self.moved_to or path)
+        draft.write_bytes(path, None)
+        draft.write_bytes(target, content)
+
+
+def begins_patch(cursor: Cursor) -> bool:
+    return cursor.peek().rstrip() == _BEGIN or bool(FILE_HEADER.match(cursor.peek()))
+
+
+def read_patch(cursor: Cursor, labels: Labels) -> list[FileOperation]:
+    """Reads the patch at the cursor. Raises EditError if it is malformed."""
+    if cursor.peek().rstrip() == _BEGIN:
+        cursor.take()
+    operations = []
+    while not cursor.peek().lstrip().startswith(_END):
+        if cursor.is_done or cursor.peek().startswith("```"):
+            raise EditError(f"the patch does not end with {_END}")
+        number = cursor.line_number
+        line = cursor.take().strip()
+        if header := FILE_HEADER.match(line):
+            operations.append(_read_operation(cursor, FileOperation(header[1], header[2].strip())))
+        elif line:
+            raise EditError(f"line {number} is no header and lacks its mark: {line!r:.80}")
+    cursor.take()
+    return operations
+
+
+def _read_operation(cursor: Cursor, operation: FileOperation) -> FileOperation:
+    if operation.action == "Update" and cursor.peek().startswith(_MOVE):
+        operation.moved_to = cursor.take().removeprefix(_MOVE).strip()
+    marks = {"Add": "+\n", "Update": "+- \n", "Delete": "-"}[operation.action]
+    while True:
+        section = Section()
+        while operation.action == "Update" and cursor.peek().startswith("@@"):
+            anchor = cursor.take().strip().strip("@").strip()
+            section.anchors += [anchor] if anchor else []
+        while cursor.peek().startswith(tuple(marks)) and cursor.peek().strip() != _END:
+            section.lines.append(cursor.take())
+        if not section.lines:
+            return operation
+        while section.lines[-1:] == ["\n"]:
+            section.lines.pop()
+        if cursor.peek().rstrip() == _END_OF_FILE:
+            section.ends_file = True
+            cursor.take()
+        operation.sections.append(section)

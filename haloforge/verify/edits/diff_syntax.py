@@ -1,0 +1,236 @@
+"""Reads unified diffs, as tools write them and as models do."""
+
+import codecs
+import re
+from collections.abc import Sequence
+
+from haloforge.verify.edits import binary
+from haloforge.verify.edits.cursor import Cursor
+from haloforge.verify.edits.diffs import GIT, NO_FILE, FileDiff
+from haloforge.verify.edits.draft import Draft, EditError
+from haloforge.verify.edits.hunks import Hunk
+from haloforge.verify.edits.labels import Labels
+
+_HUNK = re.compile(r"@@(?:\s|-\d)")
+_RANGES = re.compile(
+    r"@@ ?-(?P<start>\d{1,9})(?:,(?P<old>\d{1,9}))?"
+    r" \+(?P<new_start>\d{1,9})(?:,(?P<new>\d{1,9}))? ?@@"
+)
+_GIT_HEADER = re.compile(
+    r"(new file mode|deleted file mode|(?:rename|copy) (?:from|to)|index|(?:old|new) mode"
+    r"|(?:dis)?similarity index|Binary files) (.*)"
+)
+_USUAL_NAME = re.compile(rf'(?:---|\+\+\+) (?:"?[ab]/|{NO_FILE})')
+_EPOCH = re.compile(r"\t(?:1970-01-01|1969-12-31) ")
+"""The date that `diff -N` gives to a missing file."""
+_ESCAPE = re.compile(rb'\\(?:[0-3][0-7]{2}|["\\abfnrtv])')
+_AFTER_HUNK = re.compile(
+    r"@@|diff -|Index: |From [0-9a-f]{40} |```|~~~|<{3,9} ?SEARCH|\*\*\* \w"
+    r"|(?:EOF|</(?:patch|diff|answer|solution)>)\s*\Z"
+)
+_LIST_ITEM = re.compile(r"[-+] \S|-{2,}\s*\Z")
+_CHANGES = ("+", "-")
+_MARKS = (*_CHANGES, " ", "\\", "\n", "\r\n")
+
+
+def diffs_in(text: str) -> list[FileDiff]:
+    """The diffs in a text, which may have prose and fences around them."""
+    cursor = Cursor(text)
+    labels = Labels(Draft({}))
+    diffs = []
+    while not cursor.is_done:
+        if begins_diff(cursor):
+            diffs += read_diff(cursor, labels)
+        else:
+            cursor.take()
+    return diffs
+
+
+def begins_diff(cursor: Cursor) -> bool:
+    return cursor.peek().startswith(GIT) or _begins_file(cursor) or bool(_HUNK.match(cursor.peek()))
+
+
+def read_diff(cursor: Cursor, labels: Labels) -> list[FileDiff]:
+    """Reads the diff of one file, which may lack any of its headers. Raises EditError."""
+    diff = _read_headers(cursor)
+    may_lack_header = cursor.is_fenced or diff is None or cursor.peek().startswith((" ", "+", "-"))
+    if diff is None:
+        target = labels.target
+        diff = FileDiff(target.path, target.path, mentioned=target.mentioned)
+    else:
+        labels.name(diff.path)
+    if may_lack_header and not diff.binary and cursor.peek() != "-- \n":
+        diff.hunks.append(_read_hunk(cursor, header=""))
+    while cursor.peek().startswith("@@"):
+        diff.hunks.append(_read_hunk(cursor, header=cursor.take()))
+    diff.hunks = [hunk for hunk in diff.hunks if any(line[0] != " " for line in hunk.lines)]
+    return [diff] if diff.hunks or diff.headers or None in (diff.old, diff.new) else []
+
+
+def _begins_file(cursor: Cursor, ahead: int = 0) -> bool:
+    first = cursor.peek(ahead)
+    if not first.startswith(("--- ", "+++ ")):
+        return False
+    second = cursor.peek(ahead + 1)
+    if first.startswith("--- ") and second.startswith("+++ "):
+        return cursor.peek(ahead + 2).startswith("@@") or bool(_USUAL_NAME.match(first))
+    return second.startswith("@@") and bool(_USUAL_NAME.match(first))
+
+
+def _read_headers(cursor: Cursor) -> FileDiff | None:
+    names: list[str] = []
+    headers = {}
+    if cursor.peek().startswith(GIT):
+        names = _git_names(cursor.take().removeprefix(GIT).rstrip("\r\n"))
+        while header := _GIT_HEADER.match(cursor.peek().rstrip("\r\n")):
+            headers[header[1]] = header[2]
+            cursor.take()
+    is_missing = ["new file mode" in headers, "deleted file mode" in headers]
+    if _begins_file(cursor) or (cursor.peek()[:4], cursor.peek(1)[:4]) == ("--- ", "+++ "):
+        names = names or ["", ""]
+        for side, mark in enumerate(("--- ", "+++ ")):
+            line = cursor.take() if cursor.peek().startswith(mark) else ""
+            name = _unquoted(line.removeprefix(mark).partition("\t")[0].strip())
+            is_missing[side] |= name == NO_FILE or bool(_EPOCH.search(line))
+            if name not in ("", NO_FILE):
+                names[side] = name
+    if not names:
+        return None
+    old, new = _without_prefixes(*names)
+    old = _unquoted(headers.get("rename from") or headers.get("copy from") or "") or old
+    new = _unquoted(headers.get("rename to") or headers.get("copy to") or "") or new
+    diff = FileDiff(None if is_missing[0] else old, None if is_missing[1] else new, headers=headers)
+    if cursor.peek().rstrip() == binary.HEADER:
+        cursor.take()
+        diff.binary = _paragraph(cursor) or [""]
+        if cursor.peek().startswith(("literal ", "delta ")):  # the patch that undoes it
+            _paragraph(cursor)
+    return diff
+
+
+def _paragraph(cursor: Cursor) -> list[str]:
+    lines = []
+    while cursor.peek()[:1].isalpha():
+        lines.append(cursor.take().strip())
+    if not cursor.peek().strip():
+        cursor.take()
+    return lines
+
+
+def _git_names(both: str) -> list[str]:
+    """The names have equally many spaces, unless other headers give them."""
+    words = both.split(" ")
+    half = len(words) // 2
+    return [_unquoted(" ".join(words[:half])), _unquoted(" ".join(words[half:]))]
+
+
+def _without_prefixes(old: str, new: str) -> tuple[str, str]:
+    """The first folders are prefixes if they differ, as `a/` and `b/` do. A name may be empty."""
+    if not (old and new):
+        name = re.sub(r"\A[abiw]/", "", old or new)
+        return name, name
+    old_prefix, _, old_rest = old.partition("/")
+    new_prefix, _, new_rest = new.partition("/")
+    if old_rest and new_rest and old_prefix != new_prefix:
+        return old_rest, new_rest
+    return old, new
+
+
+def _unquoted(name: str) -> str:
+    """Git quotes a name that has unusual characters, as C does."""
+    if not name.startswith('"'):
+        return name
+    raw = name[1:-1].encode(errors="replace")
+    raw = _ESCAPE.sub(lambda m: codecs.decode(m[0], "unicode_escape").encode("latin-1"), raw)
+    return raw.decode(errors="replace")
+
+
+def _read_hunk(cursor: Cursor, header: str) -> Hunk:
+    """A hunk reaches to the last change before the next header, whatever its counts say."""
+    ranges = _RANGES.match(header)
+    counted = _counted_length(cursor, ranges) if ranges else 0
+    size = counted
+    while (line := cursor.peek(size)) and not _AFTER_HUNK.match(line):
+        if _begins_file(cursor, size):
+            break
+        size += 1
+    if cursor.is_fenced and not cursor.peek(size) and ranges and not counted:
+        raise EditError(f"the hunk at line {cursor.line_number - 1} is cut off")
+    lines = [cursor.exact(at) for at in range(size)]
+    lines = lines[: _length(lines, counted, cursor.is_fenced)]
+    if ranges and _lacks_new_lines(ranges, lines):
+        if not lines:
+            raise EditError(f"the hunk {ranges[0]} has no changed line")
+        while cursor.is_fenced and len(lines) < size and cursor.peek(len(lines)).strip() != "...":
+            lines.append(cursor.exact(len(lines)))
+    cursor.index += len(lines)
+    while cursor.peek().isspace():
+        cursor.take()
+    body: list[str] = []
+    for line in lines:
+        if not line.startswith("\\"):
+            body.append(line if line[0] in " +-" else f" {line}")
+        elif body:
+            body[-1] = body[-1].removesuffix("\n")
+    return Hunk(
+        start=int(ranges["start"]) if ranges else None,
+        lines=body,
+        new_start=int(ranges["new_start"]) if ranges else None,
+        has_guessed_context=not all(line.startswith(_MARKS) for line in lines),
+    )
+
+
+def _counted_length(cursor: Cursor, ranges: re.Match[str]) -> int:
+    """The number of a hunk's lines if the counts in its header fit them, and otherwise 0."""
+    old = int(ranges["old"] or 1)
+    new = int(ranges["new"] or 1)
+    size = 0
+    while old or new or cursor.peek(size).startswith("\\"):
+        line = cursor.peek(size)
+        if min(old, new) < 0 or not line.startswith(_MARKS):
+            return 0
+        if _USUAL_NAME.match(line) and _begins_file(cursor, size):
+            return 0
+        old -= line[0] not in "+\\"
+        new -= line[0] not in "-\\"
+        size += 1
+    return size
+
+
+def _lacks_new_lines(ranges: re.Match[str], lines: Sequence[str]) -> bool:
+    """Whether the header counts more added lines. A later one may then have lost its plus."""
+    growth = sum((line[0] == "+") - (line[0] == "-") for line in lines)
+    return int(ranges["new"] or 1) - int(ranges["old"] or 1) > growth
+
+
+def _length(lines: Sequence[str], counted: int, is_fenced: bool) -> int:
+    """How many of the `lines` before the next header are the hunk, and not the prose after it."""
+    changes = [at for at, line in enumerate(lines) if line.startswith(_CHANGES)]
+    if not changes:
+        return counted
+    end = counted or _next_unmarked(lines, changes[0])
+    later = [lines[at] for at in changes if at >= end]
+    has_one_mark = len({line[0] for line in later}) == 1
+    is_list = has_one_mark and all(map(_LIST_ITEM.match, later))
+    if counted:
+        following = next((line for line in lines[counted:] if line.strip()), "")
+        is_code = is_fenced or not has_one_mark or any(line[1:3].isspace() for line in later)
+        is_prose = not is_code and not following.startswith(_MARKS)
+        if not later or is_prose or (is_list and not following.startswith(" ")):
+            return counted
+    if later and (counted or is_fenced or not is_list):
+        end = _next_unmarked(lines, changes[-1])
+    if (
+        end < len(lines)
+        and lines[end - 1].startswith((*_CHANGES, "\\"))
+        and "..." not in lines[end]
+    ):
+        return end + 1  # it is context without its space, or a change without its mark
+    while not lines[end - 1].rstrip("\r\n"):
+        end -= 1
+    return end
+
+
+def _next_unmarked(lines: Sequence[str], start: int) -> int:
+    unmarked = (at for at in range(start, len(lines)) if not lines[at].startswith(_MARKS))
+    return next(unmarked, len(lines))

@@ -1,0 +1,102 @@
+"""Reads a fenced block that may be a whole file, so that none of its lines is lost.
+
+Unlike `verify/blocks.py`, it keeps blank lines and carriage returns, and knows that files have
+fences of their own: in Markdown, in docstrings and in comments.
+"""
+
+import re
+from typing import NamedTuple
+
+from haloforge.verify.blocks import DEEPEST, LIST_ITEM, OPEN, tag_of
+from haloforge.verify.edits.cursor import Cursor
+from haloforge.verify.toolchains import language_of
+
+_MARKDOWN = ("md", "markdown", "mdx")
+_QUOTING = re.compile(r"\\.|#|\"{3}|'{3}|[\"']")
+
+
+class Fence(NamedTuple):
+    """The line that opens a block: the text `before` its `marks`, and the `info` after them."""
+
+    before: str
+    marks: str
+    info: str
+
+    @property
+    def tag(self) -> str:
+        return tag_of(self.info).partition(":")[0].lower()
+
+
+class FencedLines(NamedTuple):
+    lines: list[str]
+    is_closed: bool
+
+
+def fence_in(line: str) -> Fence | None:
+    found = OPEN.match(line.rstrip("\r\n"))
+    if not found:
+        return None
+    fence = Fence(found["before"], found["fence"], found["info"].strip())
+    is_prose = fence.before.strip() and (" " in fence.info or fence.marks[0] == "~")
+    return None if is_prose else fence
+
+
+def open_block(cursor: Cursor, fence: Fence) -> None:
+    """Moves the cursor from the fence to the first line of its block."""
+    cursor.take()
+    if LIST_ITEM.fullmatch(fence.before):
+        cursor.margin += " " * len(fence.before)
+    if not cursor.has_margin:
+        cursor.margin = ""
+
+
+def read_block(cursor: Cursor, fence: Fence, path: str) -> FencedLines:
+    """Reads a block's lines and its closing fence. `path` is its label, if it has one."""
+    kind = path.rpartition(".")[2] or fence.tag
+    start = cursor.index
+    if language_of(kind) == "python":
+        block = _read(cursor, fence, has_strings=True)
+        if block.is_closed:
+            return block
+        cursor.index = start  # a quote was not what it seemed
+    return _read(cursor, fence, is_markdown=kind in _MARKDOWN)
+
+
+def _read(
+    cursor: Cursor, fence: Fence, has_strings: bool = False, is_markdown: bool = False
+) -> FencedLines:
+    marks = re.compile(rf" {{0,{DEEPEST}}}{fence.marks}++([^`]*)")
+    lines: list[str] = []
+    quote = ""
+    is_nested = False
+    while not cursor.is_done:
+        line = cursor.peek()
+        found = None if quote else marks.fullmatch(line)
+        opens = found is not None and len(found[1].split()) == 1
+        if found and not (opens or is_nested):
+            cursor.take()
+            return FencedLines(lines, is_closed=True)
+        if opens and not is_markdown:
+            break
+        if found:
+            is_nested = opens
+        if has_strings:
+            quote = _open_quote(line, quote)
+        lines.append(cursor.take())
+    for at, line in enumerate([] if quote or is_markdown else lines):
+        if line.rstrip().endswith(fence.marks) and not line.lstrip().startswith(("/", "*", "#")):
+            cursor.index -= len(lines) - at - 1
+            return FencedLines([*lines[:at], line.rstrip().rstrip("`~") + "\n"], is_closed=True)
+    return FencedLines(lines, is_closed=False)
+
+
+def _open_quote(line: str, quote: str) -> str:
+    """The triple quote that is open after a line of Python, given the one that was before it."""
+    for token in _QUOTING.findall(line):
+        if quote:
+            quote = "" if token == quote else quote
+        elif token == "#":
+            break
+        elif token[0] != "\\":
+            quote = token
+    return quote if len(quote) > 1 else ""

@@ -1,0 +1,226 @@
+"""Reads a completion from top to bottom, so that each line belongs to one edit or to the prose."""
+
+import re
+from collections.abc import Callable, Sequence
+from typing import NamedTuple, Protocol
+
+from haloforge.verify.blocks import answer_text
+from haloforge.verify.edits.apply_patch import FILE_HEADER, begins_patch, read_patch
+from haloforge.verify.edits.cursor import Cursor
+from haloforge.verify.edits.diff_syntax import begins_diff, diffs_in, read_diff
+from haloforge.verify.edits.draft import Draft, LimitError
+from haloforge.verify.edits.fences import Fence, fence_in, open_block, read_block
+from haloforge.verify.edits.labels import Labels, label_in, mentioned_in
+from haloforge.verify.edits.lines import lines_of
+from haloforge.verify.edits.replacements import (
+    CLOSING,
+    OPENING,
+    Replacement,
+    begins_replacement,
+    read_replacement,
+)
+from haloforge.verify.edits.rewrites import Rewrite
+from haloforge.verify.toolchains import language_of
+
+MAX_EDITS = 2000
+MAX_REWRITES = 100
+_READING_COST = 30
+"""Reading a line takes about as long as searching this many."""
+_COMMENT = re.compile(r"\s*(?:#+|//|/\*|--|<!--) ")
+_BARE_PYTHON = re.compile(r"\s*(?:@\w|(?:async )?def \w|class \w|import \w|from \S+ import )")
+_MAIL = re.compile(r"\s*(?:From|commit) [0-9a-f]{40}\s")
+_SAYS_WHOLE = re.compile(r"(?i)\b(?:whole|full|complete|entire)(?: \w+)? (?:file|module|contents?)")
+_SAYS_EXAMPLE = re.compile(r"(?i)\W*(?:for |an )?(?:example|usage)\b")
+_DIFF_TAGS = ("diff", "patch", "udiff")
+_HIDDEN = str.maketrans("<[`", "\0\1\2")
+
+
+class Edit(Protocol):
+    """A change in a format that states the lines which it removes and adds."""
+
+    @property
+    def path(self) -> str:
+        """The file that it names, which may be empty."""
+
+    @property
+    def marked_lines(self) -> list[str]:
+        """Its lines, marked with a space, a minus or a plus as in a diff."""
+
+    def apply(self, draft: Draft) -> None:
+        """Makes the whole change, or raises EditError and makes none of it."""
+
+
+class EditSyntax(NamedTuple):
+    begins: Callable[[Cursor], bool]
+    read: Callable[[Cursor, Labels], Sequence[Edit]]
+
+
+_SYNTAXES = (
+    EditSyntax(begins_replacement, read_replacement),
+    EditSyntax(begins_patch, read_patch),
+    EditSyntax(begins_diff, read_diff),
+)
+
+
+def edits_in(text: str, draft: Draft) -> list[Edit | Rewrite]:
+    """The edits and the other code blocks of a text, in order. Raises EditError."""
+    if _MAIL.match(text):  # code in a commit message is no edit
+        return [*diffs_in(text)]
+    fences = re.findall(r"(?m)^```(\w*)", text)
+    if _BARE_PYTHON.match(text) and (not fences or (len(fences) % 2 and not fences[0])):
+        text = f"```python\n{text}"
+    return _EditReader(text, draft).read()
+
+
+def replacements_in(text: str, draft: Draft) -> list[Replacement]:
+    """The search-and-replace blocks of a text. Raises EditError."""
+    return [each for each in edits_in(text, draft) if isinstance(each, Replacement)]
+
+
+def rewrites_in(text: str, draft: Draft) -> list[Rewrite]:
+    """The code blocks of a text that hold no other edits. Raises EditError."""
+    return [each for each in edits_in(text, draft) if isinstance(each, Rewrite)]
+
+
+def without_reasoning(completion: str) -> str:
+    """As `answer_text`, but carriage returns stay, and a tag inside an edit is part of the edit."""
+    lines = lines_of(completion.replace("\r", " "))
+    opened = None
+    in_hunk = False
+    for at, line in enumerate(lines):
+        in_hunk &= line[0] in " +-\\\n" and line.endswith("\n")
+        in_hunk |= line.startswith("@@") or bool(FILE_HEADER.match(line))
+        if in_hunk:
+            lines[at] = line.translate(_HIDDEN)
+        elif OPENING.fullmatch(line):
+            opened = at
+        elif opened is not None and CLOSING.match(line):
+            lines[opened:at] = [each.translate(_HIDDEN) for each in lines[opened:at]]
+            opened = None
+    masked = "".join(lines)
+    answer = answer_text(masked)
+    start = masked.rfind(answer)
+    return completion[start : start + len(answer)]
+
+
+class _EditReader:
+    def __init__(self, text: str, draft: Draft) -> None:
+        self._draft = draft
+        self._cursor = Cursor(text)
+        self._labels = Labels(draft)
+        self._edits: list[Edit | Rewrite] = []
+        self._num_blocks = 0
+
+    def read(self) -> list[Edit | Rewrite]:
+        cursor = self._cursor
+        while not cursor.is_done:
+            syntax = self._syntax()
+            fence = fence_in(cursor.peek())
+            if syntax:
+                self._add(syntax.read(cursor, self._labels))
+            elif fence and cursor.is_fenced and not fence.info:
+                cursor.is_fenced = False
+                cursor.take()
+            elif fence:
+                self._read_block(fence)
+            else:
+                self._labels.see(cursor.take())
+        return self._edits
+
+    def _syntax(self) -> EditSyntax | None:
+        """The format of the edit that begins at the cursor."""
+        self._draft.count_search(_READING_COST)
+        self._cursor.align()
+        return next((each for each in _SYNTAXES if each.begins(self._cursor)), None)
+
+    def _add(self, edits: Sequence[Edit | Rewrite]) -> None:
+        self._edits += edits
+        self._labels.use()
+        if len(self._edits) > MAX_EDITS:
+            raise LimitError(f"it has more than {MAX_EDITS:,} edits")
+
+    def _read_block(self, fence: Fence) -> None:
+        cursor = self._cursor
+        labels = self._labels
+        labels.see(fence.before)
+        path = label_in(fence.marks + fence.info, self._draft)
+        path = path or label_in(labels.last_line, self._draft)
+        if path:
+            labels.name(path)
+        open_block(cursor, fence)
+        if fence.tag in _DIFF_TAGS and not self._is_patch_file(path):
+            cursor.is_fenced = True
+            self._read_diff_without_headers()
+            return
+        start = cursor.index
+        block = read_block(cursor, fence, path)
+        end = cursor.index
+        self._draft.count_search(cursor.furthest - start)
+        cursor.is_fenced = self._holds_edits(range(start, end), path or labels.announced)
+        cursor.index = start if cursor.is_fenced else end
+        if not cursor.is_fenced:
+            self._add_rewrite(block.lines, fence.tag, path, block.is_closed)
+
+    def _is_patch_file(self, path: str) -> bool:
+        return path.endswith((".diff", ".patch")) and bool(self._draft.existing([path]))
+
+    def _read_diff_without_headers(self) -> None:
+        """Reads the marked lines with which a `diff` block begins, if no header comes first."""
+        cursor = self._cursor
+        line = cursor.peek()
+        if not line.startswith((" ", "+", "-")) and label_in(line, self._draft):
+            self._labels.see(cursor.take())
+        if edits := read_diff(cursor, self._labels):
+            self._add(edits)
+
+    def _holds_edits(self, indices: range, path: str) -> bool:
+        """Whether these lines are edits, and not a file that happens to have their markers."""
+        if self._is_patch_file(path):
+            return False
+        cursor = self._cursor
+        has_code = False
+        for index in indices:
+            cursor.index = index
+            line = cursor.peek()
+            syntax = self._syntax()
+            if syntax and not has_code:
+                return True
+            if syntax and syntax.begins is begins_replacement:
+                for each in self._draft.existing([path]):
+                    return line.strip() not in self._draft.read(each)
+                return not (path and OPENING.fullmatch(line))
+            if syntax:
+                return not path and not self._is_in_string(indices.start, index)
+            has_code |= bool(line.strip()) and not label_in(line, self._draft)
+        return False
+
+    def _is_in_string(self, start: int, index: int) -> bool:
+        before = "".join(map(self._cursor.peek, range(start - index, 0)))
+        return bool(before.count('"""') % 2 or before.count("'''") % 2)
+
+    def _add_rewrite(self, lines: list[str], tag: str, path: str, is_closed: bool) -> None:
+        labels = self._labels
+        self._num_blocks += 1
+        if self._num_blocks > MAX_REWRITES:
+            raise LimitError(f"it has more than {MAX_REWRITES} code blocks")
+        if lines and not (tag or path) and language_of(lines[0]):  # a tag on a line of its own
+            tag = lines.pop(0).strip()
+        if lines and not path and _COMMENT.match(lines[0]):
+            path = label_in(lines[0], self._draft)
+            texts = map(self._draft.read, self._draft.existing([path]))
+            if path and not any(text.startswith(lines[0].rstrip()) for text in texts):
+                del lines[0]
+        if not path and labels.unused and not self._draft.existing([labels.unused]):
+            path = labels.unused
+        rewrite = Rewrite(
+            path=path or labels.announced,
+            code="".join(lines),
+            tag=tag,
+            mentioned=[labels.unused] if labels.unused else mentioned_in(labels.last_line),
+            is_closed=is_closed,
+            is_called_whole=bool(_SAYS_WHOLE.search(labels.last_line)),
+            is_called_example=bool(_SAYS_EXAMPLE.match(labels.last_line)),
+        )
+        if path:
+            labels.name(path)
+        self._add([rewrite] if path or rewrite.code.strip() else [])

@@ -1,0 +1,103 @@
+"""Tells a whole file or class from some of its definitions.
+
+A part has only what changes. Code that also repeats what stays is meant to be whole, so what it
+leaves out is removed.
+"""
+
+import ast
+import re
+from collections.abc import Sequence
+
+from haloforge.verify.splicing.functions import (
+    Definition,
+    Import,
+    bound_names,
+    docstring_and_body,
+    free_names,
+    names_of,
+)
+
+_COMMENT = re.compile(r"(?:#|//(?![/!])|/\*)\s*(.{0,100})\Z")
+_OMISSION = re.compile(
+    r"(?i)\W*(?:\.\.\.|…)\W*\Z|\W*(?:keep |the |all )*"
+    r"(?:rest of (?:the )?|existing |other |remaining |previous |unchanged )+"
+    r"(?:code|file|class|module|methods|functions|imports|fields|implementation)"
+    r"(?:\W*\Z| (?:here|remains?|stays?|omitted|as before|(?:is |are )?unchanged))"
+    r"|\W*(?:unchanged|(?:same )?as before)\W*\Z|\.\.\..*(?:\.\.\.|\)|unchanged)\W*\Z"
+)
+
+
+def placeholder_in(code: str, old: str) -> str:
+    """A new comment that stands for code which was left out, such as `# ... other methods`."""
+    lines = [*map(str.strip, code.split("\n"))]
+    known = {*map(str.strip, old.split("\n"))}
+    comments = filter(None, (_COMMENT.match(line) for line in lines if line not in known))
+    found = next((each[0] for each in comments if _OMISSION.match(each[1])), "")
+    # Such a comment in code that has nearly all of the old lines is just a comment.
+    return found if 10 * len(known.difference(lines)) > len(known) else ""
+
+
+def is_ellipsis(node: ast.stmt) -> bool:
+    return isinstance(node, ast.Expr) and getattr(node.value, "value", None) is ...
+
+
+def is_elided(new: ast.stmt, old: ast.stmt) -> bool:
+    """Whether a definition has `...` in place of code that the old one has."""
+    if not isinstance(new, Definition | ast.ClassDef) or not any(map(is_ellipsis, new.body)):
+        return False
+    return not any(map(is_ellipsis, getattr(old, "body", ())))
+
+
+def has_elisions(new: Sequence[ast.stmt], old: Sequence[ast.stmt]) -> bool:
+    """Whether `...` stands for any of the old statements, or for the body of one."""
+    before = {each.name: each for each in old if isinstance(each, Definition | ast.ClassDef)}
+    after = {each.name: each for each in new if isinstance(each, Definition | ast.ClassDef)}
+    if any(map(is_ellipsis, new)) and not any(map(is_ellipsis, old)):
+        return True
+    return any(has_elisions(after[name].body, before[name].body) for name in after.keys() & before)
+
+
+def left_out(new: Sequence[ast.stmt], old: Sequence[ast.stmt]) -> list[ast.stmt]:
+    """The old statements that define a name which the new ones neither define nor rename."""
+    names = names_of(new)
+    old_names = names_of(old)
+    added = {_content(each) for each in new if bound_names(each) - old_names}
+    return [
+        each
+        for each in old
+        if not isinstance(each, Import) and bound_names(each) - names
+        if not (isinstance(each, Definition | ast.ClassDef) and _content(each) in added)
+    ]
+
+
+def repeats(new: Sequence[ast.stmt], old: Sequence[ast.stmt]) -> bool:
+    """Whether the new statements repeat an old one unchanged, and keep at least half of them."""
+    own = [each for each in old if not isinstance(each, Import)]
+    if 2 * len(left_out(new, old)) > len(own):
+        return False
+    return not {*map(ast.dump, own)}.isdisjoint(map(ast.dump, new))
+
+
+def is_whole_class(new: ast.ClassDef, old: ast.ClassDef) -> bool:
+    members = docstring_and_body(new)[1]
+    old_members = docstring_and_body(old)[1]
+    if has_elisions(members, old_members):
+        return False
+    missing = left_out(members, old_members)
+    attributes = {each.attr for each in ast.walk(new) if isinstance(each, ast.Attribute)}
+    if names_of(missing) & (attributes | free_names(new)):
+        return False
+    if not missing:  # a property's setter shares its name
+        return len(members) >= len(old_members) or repeats(members, old_members)
+    is_another = header_of(new) not in ([], header_of(old))
+    if is_another and names_of(members).isdisjoint(names_of(old_members)):
+        return True
+    return not names_of(members) or repeats(members, old_members)
+
+
+def header_of(node: ast.ClassDef) -> list[str]:
+    return [*map(ast.unparse, (*node.decorator_list, *node.bases, *node.keywords))]
+
+
+def _content(node: ast.stmt) -> str:
+    return "".join(map(ast.dump, getattr(node, "body", ())))
