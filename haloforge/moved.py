@@ -124,6 +124,7 @@ NAMES = {
     "store.remote.set_stored_aside": "store.remote.archive_stored",
     "store.run.set_aside": "store.outputs.archive",
     "store.shards.set_torn_aside": "store.shards.archive_corrupt",
+    "tasks.chat.encode_example": "tasks.encoding.encode_example",
     "tasks.problems.Language": "languages.language.Language",
     "tasks.samples.Survey": "tasks.samples.Scan",
     "tasks.samples.survey": "tasks.samples.scan",

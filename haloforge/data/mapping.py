@@ -15,6 +15,7 @@ from haloforge.schema import Problem
 from haloforge.tasks.columns import OWN_ID
 from haloforge.tasks.conversations import read_turns
 from haloforge.tasks.parsing import is_answered
+from haloforge.tasks.tools import FUNCTIONS, TOOLS
 
 _QUESTION = {"prompt", "messages", "prefix"}
 Rows = Sequence[dict[str, Any]]
@@ -28,8 +29,9 @@ def mapped_entry(location: str, fields: Mapping[str, str], rows: Rows) -> Entry:
     if fields.get("prompt") == "instruction":
         columns.pop("input", None)  # it is read with the instruction
     readable = {name for shape in ADAPTERS[entry.adapter].shapes for name in shape.optional}
-    readable &= Problem.model_fields.keys() - _QUESTION - fields.keys()
-    known = {name: name for name in Problem.model_fields if name in readable and name in columns}
+    named = [*Problem.model_fields, TOOLS, FUNCTIONS]
+    readable &= {*named} - _QUESTION - fields.keys()
+    known = {name: name for name in named if name in readable and name in columns}
     if "problem_id" in readable and "problem_id" not in known and OWN_ID in columns:
         known["problem_id"] = OWN_ID
     usable = _usable(entry, rows)
@@ -65,7 +67,7 @@ def _entry(location: str, fields: Mapping[str, str], rows: Rows) -> Entry:
     if fields.keys() & {"answer", "score"}:
         adapter = "instruction"
     else:
-        adapter = "chat" if fields.keys() <= {"messages", "text"} else "problem"
+        adapter = "chat" if fields.keys() <= {"messages", "text", TOOLS, FUNCTIONS} else "problem"
     uses = ["sft"] if adapter != "problem" else ["problems", "sft"]
     if adapter == "problem" and "messages" in fields:
         with suppress(InputError):  # which is raised again when the rows are read

@@ -23,7 +23,8 @@ from haloforge.runtime.memory import gpu_memory_gb
 from haloforge.runtime.session import Session
 from haloforge.runtime.update import update_policy
 from haloforge.schema import Message
-from haloforge.tasks.chat import encode_example, render_prompt
+from haloforge.tasks.chat import render_prompt
+from haloforge.tasks.encoding import encode_example
 
 _TOPICS = ("the sea", "a hammer", "winter", "bread", "a bicycle", "the moon", "music", "a forest")
 _SAMPLES = 2  # per topic

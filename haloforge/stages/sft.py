@@ -17,7 +17,8 @@ from haloforge.runtime.update import check_trainable, fitted, is_trained, tuned,
 from haloforge.schema import Message, digest, digest_of
 from haloforge.store.layout import FINAL
 from haloforge.store.run import identity_of, open_run, stored_identity
-from haloforge.tasks.chat import encode_example, ensure_template
+from haloforge.tasks.chat import ensure_template
+from haloforge.tasks.encoding import encode_example
 from haloforge.tasks.keys import question_digest
 from haloforge.tasks.sft import common_system, hold_out, read_sft
 from haloforge.train.attention import BLOCK_TOKENS
@@ -137,7 +138,12 @@ def inputs_of(settings: Settings, output: Path) -> Inputs:
     with suppress(KeyError, InputError):
         stored = stored_identity(output)
         begun = stored["data"], stored.get("validation", digest_of([]))
-        ways = {"format_3": True}, {"keep_empty": True}, {"keep_empty": True, "beside": False}
+        ways = (
+            {"format_4": True},
+            {"format_3": True},
+            {"keep_empty": True},
+            {"keep_empty": True, "beside": False},
+        )
         earlier = (read_inputs(settings, **way) for way in ways)
         for each in chain([inputs], earlier):
             if begun == (digest_of(each[0]), digest_of(each[1])):
@@ -146,13 +152,22 @@ def inputs_of(settings: Settings, output: Path) -> Inputs:
 
 
 def read_inputs(
-    settings: Settings, beside: bool = True, keep_empty: bool = False, format_3: bool = False
+    settings: Settings,
+    beside: bool = True,
+    keep_empty: bool = False,
+    format_3: bool = False,
+    format_4: bool = False,
 ) -> Inputs:
     """The conversations to train on, those held out, and the training settings (see `read_sft` for
     the other arguments)."""
     chosen, defaults = settings.sft, (settings.language, settings.system)
     read = partial(
-        read_sft, beside=beside, keep_empty=keep_empty, format_3=format_3, sql=settings.sql
+        read_sft,
+        beside=beside,
+        keep_empty=keep_empty,
+        format_3=format_3,
+        format_4=format_4,
+        sql=settings.sql,
     )
     rows = read(chosen.data, *defaults, chosen.difficulty, chosen.limit)
     held_out: Sequence[list[Message]] = []

@@ -7,8 +7,9 @@ from haloforge.errors import InputError
 from haloforge.schema import Message, Problem
 from haloforge.tasks.asking import in_language
 from haloforge.tasks.conversations import all_turns, read_turns
+from haloforge.tasks.hermes import HERMES, from_tags, lists_tools
 from haloforge.tasks.task import Task
-from haloforge.tasks.tools import BROKEN, CALLS, with_tools
+from haloforge.tasks.tools import BROKEN, CALLS, TOOL, TOOLS, TRAJECTORY, with_tools
 
 
 class NoAnswerError(InputError):
@@ -19,6 +20,13 @@ def conversation(row: dict[str, Any], place: str) -> list[Message]:
     """The turns of one SFT row (see `all_turns`) up to its last answer. Raises InputError that
     names `place`, NoAnswerError where there is none."""
     turns = all_turns(row, place)
+    if row.get(TOOLS) or any(map(_shows_tools, turns)):
+        untagged = [*from_tags(turns)]
+        if sum(CALLS in turn for turn in untagged) > sum(CALLS in turn for turn in turns):
+            row = {**row, TRAJECTORY: HERMES}
+        if lists_tools(turns[0]):  # the template must not list them again
+            row = {**row, TOOLS: None}
+        turns = untagged
     if reason := _broken_call(turns):
         raise NoAnswerError(f"{place}: {reason}")
     while turns and turns[-1]["role"] != "assistant":
@@ -31,6 +39,12 @@ def conversation(row: dict[str, Any], place: str) -> list[Message]:
         return with_tools(turns, row)
     except ValueError as error:
         raise InputError(f"{place}: field 'tools': {error}") from None
+
+
+def _shows_tools(turn: Message) -> bool:
+    """Without such a turn, a call's tag is only text, as in a question about that format."""
+    is_result = turn["role"] == TOOL or turn["content"].lstrip().startswith("<tool_response>")
+    return is_result or lists_tools(turn)
 
 
 def is_blank(turn: Message) -> bool:

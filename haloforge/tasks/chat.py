@@ -1,9 +1,8 @@
-"""Chat text and tokens: parses ChatML, renders prompts, encodes training examples."""
+"""Chat text and tokens: parses ChatML, renders prompts, and finds the end of a turn."""
 
 import re
 from contextlib import suppress
 from functools import lru_cache
-from os.path import commonprefix
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -11,14 +10,10 @@ from haloforge.model.tokenizer import CHATML_TEMPLATE as CHATML_TEMPLATE
 from haloforge.model.tokenizer import ensure_template as ensure_template
 from haloforge.model.tokenizer import load_tokenizer, stop_ids_in
 from haloforge.schema import Message
+from haloforge.tasks.hermes import as_tags, is_hermes
 from haloforge.tasks.tools import (
     CALLS,
-    TOOL,
-    TOOLS,
     for_template,
-    is_trajectory,
-    with_first_calls,
-    without,
 )
 from haloforge.verify.blocks import (
     FINAL_CHANNEL,
@@ -36,8 +31,9 @@ MARKS = ("<|im_start|>", "<|im_end|>")
 """ChatML's special tokens, which no turn's text may contain."""
 
 _TURN = re.compile(r"\s*<\|im_start\|>([^\n]*)\n(.*?)<\|im_end\|>\s*", re.DOTALL)
-_OPENED = re.compile(rf"({OPENS_REASONING})\s*\Z")
-_SENTINEL = "haloforgesentinel"
+OPENED = re.compile(rf"({OPENS_REASONING})\s*\Z")
+SENTINEL = "haloforgesentinel"
+_LONGEST_MARK = 100
 _THOUGHT_FIELD = re.compile(r"""(?:\.|\[['"]|get\(['"])(thinking|reasoning_content|reasoning)\b""")
 """The field of a message from which a template takes the reasoning."""
 
@@ -85,26 +81,66 @@ def render(
     tokenizer: "PreTrainedTokenizerBase", messages: list[Message], generation_prompt: bool
 ) -> str:
     """`messages` in the chat template. Raises ValueError where the template refuses them."""
+    template = ensure_template(tokenizer)
+    if CALLS not in template and is_hermes(messages):
+        messages = as_tags(messages)
+    if any(turn["role"] == "assistant" for turn in messages):
+        fields = _reasoning_fields(tokenizer, template)
+        messages = [_with_fields(turn, fields) for turn in messages] if fields else messages
+    return _rendered(tokenizer, messages, generation_prompt)
+
+
+def _rendered(
+    tokenizer: "PreTrainedTokenizerBase", messages: list[Message], generation_prompt: bool
+) -> str:
     from jinja2.exceptions import TemplateError  # installed with transformers
 
-    template = ensure_template(tokenizer)
-    if "</think>" not in template and (field := _THOUGHT_FIELD.search(template)):
-        messages = [_with_field(turn, field[1]) for turn in messages]
-    try:
-        turns, tools = for_template(messages)
-        text = tokenizer.apply_chat_template(
-            turns, tools=tools, tokenize=False, add_generation_prompt=generation_prompt
+    def text(arguments_as_text: bool) -> str:
+        turns, tools = for_template(messages, arguments_as_text)
+        return str(
+            tokenizer.apply_chat_template(
+                turns, tools=tools, tokenize=False, add_generation_prompt=generation_prompt
+            )
         )
+
+    try:
+        with suppress(TypeError):  # DeepSeek's templates add the arguments to a string
+            return text(arguments_as_text=False)
+        return text(arguments_as_text=True)
     except (TemplateError, TypeError) as error:
         raise ValueError(f"the chat template refuses the messages: {error}") from error
-    return str(text)
+
+
+@lru_cache(maxsize=4)
+def _reasoning_fields(tokenizer: "PreTrainedTokenizerBase", template: str) -> list[str]:
+    """The fields in which the template wants reasoning. It needs none if it reads the content."""
+    fields = sorted({*_THOUGHT_FIELD.findall(template)})
+    if not fields or "</think>" not in template:
+        return fields
+    question = {"role": "user", "content": "x"}
+    reply = {"role": "assistant", "content": f"<think>\n{SENTINEL}\n</think>\n\nx"}
+    apart = _rendered(tokenizer, [question, _with_fields(reply, fields)], False)
+    is_needed = SENTINEL in apart and apart != _rendered(tokenizer, [question, reply], False)
+    return fields if is_needed else []
 
 
 def after_reply(tokenizer: "PreTrainedTokenizerBase", turns: list[Message]) -> str:
     """The text from the end of a reply's content, through `turns`, to the start of the next reply.
     A stand-in takes the place of the history, which some templates would rewrite."""
-    before = [{"role": "user", "content": "x"}, {"role": "assistant", "content": _SENTINEL}]
-    return render(tokenizer, [*before, *turns], generation_prompt=True).partition(_SENTINEL)[2]
+    before = [{"role": "user", "content": SENTINEL}, {"role": "assistant", "content": SENTINEL}]
+    text = render(tokenizer, [*before, *turns], generation_prompt=True).split(SENTINEL, 2)[-1]
+    *_, asked, last = render(tokenizer, before, generation_prompt=False).split(SENTINEL)
+    # gpt-oss ends a reply with <|return|>, which its template replaces once a turn follows.
+    closing = first_mark(tokenizer, text)
+    if closing and closing == first_mark(tokenizer, asked):
+        return text.replace(closing, first_mark(tokenizer, last) or closing, 1)
+    return text
+
+
+def first_mark(tokenizer: "PreTrainedTokenizerBase", text: str) -> str:
+    """The special token with which `text` begins. It is empty if there is none."""
+    first = token_ids(tokenizer, text.lstrip()[:_LONGEST_MARK])[:1]
+    return str(tokenizer.added_tokens_decoder.get(first[0], "")) if first else ""
 
 
 def without_end(text: str, end: str) -> str:
@@ -112,15 +148,15 @@ def without_end(text: str, end: str) -> str:
     return text.lstrip().removeprefix(end) if end and text.lstrip().startswith(end) else text
 
 
-def _with_field(turn: Message, field: str) -> Message:
-    """An assistant's turn with its reasoning in `field`, for a template that has its own marks."""
+def _with_fields(turn: Message, fields: list[str]) -> Message:
+    """An assistant's turn with its reasoning in `fields`, for a template that has its own marks."""
     if turn["role"] != "assistant":
         return turn
-    thoughts, answer = _parts(turn["content"])
-    return {**turn, "content": answer, **({field: thoughts} if thoughts else {})}
+    thoughts, answer = split_reasoning(turn["content"])
+    return {**turn, "content": answer, **dict.fromkeys(fields if thoughts else (), thoughts)}
 
 
-def _parts(content: str) -> tuple[str, str]:
+def split_reasoning(content: str) -> tuple[str, str]:
     """The reasoning with which `content` begins, without its tags, and the answer."""
     length = reasoning_length(content)
     if not REASONED.search(content[:length]):
@@ -129,7 +165,7 @@ def _parts(content: str) -> tuple[str, str]:
     return thoughts.removesuffix("<|end|><|start|>assistant").strip(), content[length:].lstrip("\n")
 
 
-def _ids(tokenizer: "PreTrainedTokenizerBase", text: str) -> list[int]:
+def token_ids(tokenizer: "PreTrainedTokenizerBase", text: str) -> list[int]:
     # Not verbose: the caller handles text that is too long.
     return list(tokenizer.encode(text, add_special_tokens=False, verbose=False))
 
@@ -144,17 +180,19 @@ def render_prompt(
     """
     text = render(tokenizer, messages, generation_prompt=True)
     # Separately, as in `encode_example`: no token spans the two.
-    return _ids(tokenizer, text) + _ids(tokenizer, _started(tokenizer, text, answer_start))
+    return token_ids(tokenizer, text) + token_ids(
+        tokenizer, given_start(tokenizer, text, answer_start)
+    )
 
 
-def _started(tokenizer: "PreTrainedTokenizerBase", prompt: str, start: str) -> str:
+def given_start(tokenizer: "PreTrainedTokenizerBase", prompt: str, start: str) -> str:
     """The given `start` of an answer, after what the template puts before every answer, such as
     empty reasoning or a channel."""
-    if not start.strip() or _OPENED.search(prompt) or re.match(rf"\s*(?:{OPENS_REASONING})", start):
-        return _following(prompt, start)
-    turns = [{"role": "user", "content": "x"}, {"role": "assistant", "content": _SENTINEL}]
+    if not start.strip() or OPENED.search(prompt) or re.match(rf"\s*(?:{OPENS_REASONING})", start):
+        return continuation(prompt, start)
+    turns = [{"role": "user", "content": "x"}, {"role": "assistant", "content": SENTINEL}]
     asked, whole = render(tokenizer, turns[:1], True), render(tokenizer, turns, False)
-    lead = whole[len(asked) :].partition(_SENTINEL)[0] if whole.startswith(asked) else ""
+    lead = whole[len(asked) :].partition(SENTINEL)[0] if whole.startswith(asked) else ""
     return lead + start if lead.strip() else start
 
 
@@ -165,31 +203,31 @@ def begun_answer(
     end = "-[[]]-"
     turns = [*messages, {"role": "assistant", "content": f"{start}{end}\n```\n"}]
     text, _, _ = render(tokenizer, turns, generation_prompt=False).partition(end)
-    return _ids(tokenizer, text)
+    return token_ids(tokenizer, text)
 
 
 def opened_reasoning(tokenizer: "PreTrainedTokenizerBase") -> str:
     """The tag with which the template opens the model's reasoning; empty where it does not."""
     prompt = render(tokenizer, [{"role": "user", "content": "x"}], generation_prompt=True)
-    opened = _OPENED.search(prompt)
+    opened = OPENED.search(prompt)
     return opened[1] if opened else ""
 
 
 def whole_line(tokenizer: "PreTrainedTokenizerBase", code: str) -> str:
     """`code`, with a line end where the tokenizer has one token for that and the text before:
     models rarely continue well from the middle of a token."""
-    continued = _ids(tokenizer, f"{code}\n    x")
+    continued = token_ids(tokenizer, f"{code}\n    x")
     for start in (code, f"{code}\n"):
-        ids = _ids(tokenizer, start)
+        ids = token_ids(tokenizer, start)
         if continued[: len(ids)] == ids:
             return start
     return code
 
 
-def _following(prompt: str, answer: str) -> str:
+def continuation(prompt: str, answer: str) -> str:
     """`answer` as the continuation of `prompt`. If that opens the model's reasoning, the answer
     does not open it again, and one without reasoning closes it first."""
-    opened = _OPENED.search(prompt)
+    opened = OPENED.search(prompt)
     if opened is None or not answer.strip():
         return answer
     if answer.lstrip().startswith(opened[1]):
@@ -216,12 +254,12 @@ def end_of_turn_ids(tokenizer: "PreTrainedTokenizerBase") -> list[int]:
     They often differ in base models. A template may end no turn, as GLM's: the model then ends its
     answer with the mark of the user's turn. Raises ValueError if there is no such token.
     """
-    turns = [{"role": "user", "content": "x"}, {"role": "assistant", "content": _SENTINEL}]
+    turns = [{"role": "user", "content": "x"}, {"role": "assistant", "content": SENTINEL}]
     stops = getattr(tokenizer, "model_stop_ids", [])
 
     def following(turns: list[Message]) -> list[int]:
-        after = render(tokenizer, turns, generation_prompt=False).rpartition(_SENTINEL)[2]
-        return _ids(tokenizer, after.lstrip())[:1]
+        after = render(tokenizer, turns, generation_prompt=False).rpartition(SENTINEL)[2]
+        return token_ids(tokenizer, after.lstrip())[:1]
 
     first = following(turns) or [each for each in following([*turns, turns[0]]) if each in stops]
     special = tokenizer.added_tokens_decoder
@@ -244,131 +282,3 @@ def trained_end_id(tokenizer: "PreTrainedTokenizerBase", folder: Path | None = N
     end_of_turn, *eos = end_of_turn_ids(tokenizer)
     stops = stop_ids_in(folder) if folder else getattr(tokenizer, "model_stop_ids", [end_of_turn])
     return end_of_turn if end_of_turn in (tokenizer.eos_token_id, *stops) or not eos else eos[0]
-
-
-def _as_told(told: str, answer: str, end: str) -> str:
-    """`answer` with all that the template puts around it, such as white space, empty reasoning or a
-    channel: `told` has that up to `end`. Unchanged if the template drops or rewrites a part."""
-    body, (thoughts, bare) = told.partition(end)[0], _parts(answer)
-    if answer.startswith("<|channel|>") or not bare.strip():  # the model's own marks stay
-        return answer
-    return body if body.rstrip().endswith(bare.strip()) and thoughts in body else answer
-
-
-def _require_tools(
-    tokenizer: "PreTrainedTokenizerBase", messages: list[Message], whole: str
-) -> None:
-    """Raises ValueError if the template leaves out a part of the conversation's use of tools."""
-    others = {
-        "tool calls": without(messages, CALLS),
-        "parallel tool calls": with_first_calls(messages),
-        "tool results": [t | {"content": _SENTINEL} if t["role"] == TOOL else t for t in messages],
-        "tools": without(messages, TOOLS),
-    }
-    for part, other in others.items():
-        try:
-            is_dropped = other != messages and render(tokenizer, other, False) == whole
-        except ValueError:  # the template has noticed the difference
-            continue
-        if is_dropped:
-            raise ValueError(
-                f"the model's chat template drops its {part}; use a model that was made for tool "
-                "calls, such as Qwen2.5-Coder-Instruct"
-            )
-
-
-def _cut_at_end(tokenizer: "PreTrainedTokenizerBase", text: str) -> list[str]:
-    """The text before its first end token, that token, and the rest; or only the text."""
-    ends = tokenizer.convert_ids_to_tokens(end_of_turn_ids(tokenizer))
-    return re.split(f"({'|'.join(map(re.escape, ends))})", text, maxsplit=1)
-
-
-def _call_as_told(
-    tokenizer: "PreTrainedTokenizerBase", messages: list[Message], prompt: str
-) -> list[str]:
-    """The text of the last turn, which calls tools, and the token that ends it before a result."""
-    thoughts = _parts(messages[-1]["content"])[0]
-    result = {"role": TOOL, "content": "x", "name": "x", "tool_call_id": "x" * 9}
-    for turns in ([*messages, result], messages):
-        with suppress(ValueError):
-            if (told := render(tokenizer, turns, False)).startswith(prompt):
-                parts = _cut_at_end(tokenizer, told[len(prompt) :])
-                if len(parts) > 1 and (thoughts in parts[0] or turns is messages):
-                    return parts[:2]
-    raise ValueError("the chat template does not write a tool call as a continuation of its prompt")
-
-
-def _after_end(tokenizer: "PreTrainedTokenizerBase", messages: list[Message], end: str) -> str:
-    """What the template writes between the end token of the last reply and the next reply."""
-    last = max(at for at, turn in enumerate(messages) if turn["role"] == "assistant")
-    if CALLS not in messages[last]:
-        return without_end(after_reply(tokenizer, messages[last + 1 :]), end)
-    turns = [{"role": "user", "content": "x"}, messages[last] | {"content": "x"}]
-    whole = render(tokenizer, [*turns, *messages[last + 1 :]], True)
-    asked = commonprefix([whole, render(tokenizer, turns[:1], True)])  # noqa: RUF071, no paths
-    return _cut_at_end(tokenizer, whole.removeprefix(asked))[-1]
-
-
-def encode_example(
-    tokenizer: "PreTrainedTokenizerBase",
-    messages: list[Message],
-    max_length: int,
-    answer_start: str = "",
-    last_only: bool = False,
-    thoughts: bool = True,
-    end_id: int | None = None,
-) -> Encoded | None:
-    """Tokens of a conversation that ends with an assistant's answer, cut at `max_length`.
-
-    Trained on are the tokens of each answer, or of the `last_only`, and one end of turn, without
-    `answer_start`, which the model was given, and with those of its reasoning only if `thoughts`.
-    Where the template rewrites an answer once another turn follows (it may drop the reasoning),
-    that answer and all before it are masked: the model never writes the rewritten text. What stands
-    around an answer is as the template has it. In a trajectory, earlier answers stay as they were
-    written instead, as they do while an episode is sampled. Not trained on are answers
-    of weight 0. None where the last answer is empty or no trained token is left.
-    The last answer ends with `end_id`, by default `trained_end_id`; other ends of turn are masked.
-    Raises ValueError where the last turn is not an assistant's.
-    """
-    if not messages or messages[-1]["role"] != "assistant":
-        raise ValueError("expected the last message to have role 'assistant'")
-    end_of_turn = end_of_turn_ids(tokenizer)[0]
-    end = str(tokenizer.convert_ids_to_tokens(end_of_turn))
-    end_id = trained_end_id(tokenizer) if end_id is None else end_id
-    answers = [index for index, turn in enumerate(messages) if turn["role"] == "assistant"]
-    answers = answers[-1:] if last_only else answers
-    prompts = [render(tokenizer, messages[:index], generation_prompt=True) for index in answers]
-    text, ids, trained = "", [], []  # type: tuple[str, list[int], list[bool]]
-    whole = render(tokenizer, messages, generation_prompt=False)
-    _require_tools(tokenizer, messages, whole)
-    told = [*prompts[1:], whole]
-    if is_trajectory(messages):  # each reply was the last turn when it was written
-        told = [render(tokenizer, messages[: index + 1], False) for index in answers]
-    for index, prompt, after in zip(answers, prompts, told, strict=True):
-        content, ending = _following(prompt, messages[index]["content"]), end
-        if CALLS in messages[index]:
-            content, ending = _call_as_told(tokenizer, messages[: index + 1], prompt)
-        elif after.startswith(prompt):
-            content = _as_told(after[len(prompt) :], content, end)
-        if not prompt.startswith(text):
-            if is_trajectory(messages):
-                prompt = text + _after_end(tokenizer, messages[:index], end)
-            else:
-                text, ids, trained = "", [], []
-        given = _started(tokenizer, prompt, answer_start) if index == answers[-1] else ""
-        given = given if content.startswith(given) else ""
-        if not thoughts and not given:
-            opened = _OPENED.search(prompt)
-            given = thoughts_in(content, opened[1] if opened else "")
-        # The model's text is encoded separately, as it was sampled: no token spans the two.
-        masked = _ids(tokenizer, prompt.removeprefix(text)) + _ids(tokenizer, given)
-        answer = _ids(tokenizer, content.removeprefix(given))
-        usual = end_id if index == answers[-1] else end_of_turn
-        ids += [*masked, *answer, usual if ending == end else _ids(tokenizer, ending)[-1]]
-        stops = ids[-1] == end_id or ending != end
-        learnt = bool(answer) and messages[index].get("weight") != "0"
-        trained += [False] * len(masked) + [learnt] * len(answer) + [learnt and stops]
-        text = prompt + content + ending
-    if not answer or not any(trained[:max_length]):
-        return None
-    return Encoded(ids[:max_length], trained[:max_length])

@@ -3,8 +3,6 @@
 The names of columns and roles are those that trainers read: TRL, LLaMA-Factory, axolotl, unsloth.
 """
 
-import ast
-import json
 import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -13,43 +11,29 @@ from typing import Any
 from haloforge.errors import InputError
 from haloforge.files.jsonl import json_object
 from haloforge.schema import Message, Problem, asked_turns
-from haloforge.syntax import parse_expression
 from haloforge.tasks.attached import COMMON_WORDS
-from haloforge.tasks.chat import ROLES, parse_chatml, thoughts_in
+from haloforge.tasks.chat import parse_chatml
 from haloforge.tasks.columns import OWN_ID, refuse_misspelt
 from haloforge.tasks.columns import REWARDS as REWARDS
-from haloforge.tasks.tools import BROKEN, CALLS, TOOLS, TRAJECTORY, calls_of
+from haloforge.tasks.literals import literal as literal
+from haloforge.tasks.literals import unpacked as unpacked
+from haloforge.tasks.tools import FUNCTIONS, TOOLS, TRAJECTORY, tools_of
 from haloforge.tasks.tools import TOOL as TOOL
+from haloforge.tasks.turns import THOUGHTS, WEIGHTS, text_of, unread_fields
+from haloforge.tasks.turns import read_turns as read_turns
 
 
 def _names(text: str) -> frozenset[str]:
     return frozenset(text.split())
 
 
-_CALLING = _names("tool_call function_call")
-"""ShareGPT's roles of a turn whose text is a call."""
-_KEPT = {TOOL: ("name", "tool_call_id"), "user": (TOOLS, TRAJECTORY)}
-_ROLES = {
-    **dict.fromkeys(_names("system developer"), "system"),
-    **dict.fromkeys(_names("user human prompter"), "user"),
-    **dict.fromkeys(_names("assistant gpt chatgpt bing bard model bot ai"), "assistant"),
-    **dict.fromkeys(_CALLING, "assistant"),
-    **dict.fromkeys(_names("tool tool_response observation function function_response"), TOOL),
-}
-_PLAIN = _names("role content")
 SYSTEM = ("system", "system_prompt")
 """Columns with the system's turn."""
-THOUGHTS = ("reasoning_content", "reasoning", "thinking")
-"""Where a turn has its reasoning for the templates of Qwen3 and gpt-oss, and from vLLM."""
-_WEIGHTS = ("weight", "train", "training", "train_on_turn")
-"""Where a turn says, with 0 or false, that it is not learnt: OpenAI's name, and axolotl's."""
 _TURNS = re.compile(r"""\s*\[\s*\{\s*["'](role|content|from|value)["']""")
 """How a list of turns begins in a CSV."""
-_ELEMENT = re.compile(
-    r"""('(?:[^'\\]|\\.)*+'|"(?:[^"\\]|\\.)*+"|[\]}])(\s+(?=['"\[{]))?""", re.DOTALL
-)
-"""A text or the end of a list, and the space before what follows it without a comma."""
 _CONVERSATIONS = ("messages", "conversations", "conversation")
+_LOGS = ("history", "trajectory")
+"""Columns in which agents such as SWE-agent keep their turns."""
 _QUESTIONS = ("instruction", "question", "query", "problem", "prompt", "input")
 _ANSWERS = ("answer", "output", "response", "completion", "solution")
 BESIDE = _names(
@@ -83,10 +67,13 @@ def own_form(row: dict[str, Any], place: str) -> dict[str, Any]:
     if row.get("system_prompt") and not row.get("system"):
         others = {name: row[name] for name in row if name not in SYSTEM}
         row = {**others, "system": row["system_prompt"]}
+    if isinstance(row.get("system"), list):  # Anthropic's blocks
+        with suppress(ValueError):
+            row = {**row, "system": text_of(row["system"])}
     own = row.get("messages")
     if is_pair(row) or (not own and "<|im_start|>" in str(row.get("text"))):
         return row
-    column = next((name for name in _CONVERSATIONS if row.get(name) not in (None, "")), None)
+    column = turns_column(row)
     if column is not None:
         turns = read_turns(row[column], place, column)
         if own:
@@ -101,6 +88,16 @@ def own_form(row: dict[str, Any], place: str) -> dict[str, Any]:
     return _in_prompt(row, place)
 
 
+def turns_column(row: Mapping[str, Any]) -> str | None:
+    """The column that has a whole conversation. Beside a question, `history` is only its start."""
+    columns = [name for name in _CONVERSATIONS if row.get(name) not in (None, "")]
+    for name in () if columns or row.keys() & {*_QUESTIONS, "prefix", "text"} else _LOGS:
+        match unpacked(row.get(name)):
+            case [{"role": _} | {"from": _}, *_]:
+                return name
+    return columns[0] if columns else None
+
+
 def unread_columns(row: Mapping[str, Any]) -> set[str]:
     """The columns of an answered row that nothing reads."""
     known: tuple[str, ...] = (
@@ -112,9 +109,15 @@ def unread_columns(row: Mapping[str, Any]) -> set[str]:
         "context",
         "text",
     )
-    known += (TOOLS, TRAJECTORY)
+    column = turns_column(row) or "completion"
+    known += (TRAJECTORY, column)
+    tools = TOOLS if row.get(TOOLS) else FUNCTIONS
+    known += tuple(name for name in (TOOLS, FUNCTIONS) if row.get(name) in (None, "", "[]", []))
+    with suppress(ValueError):
+        known += (tools,) if tools_of(row.get(tools), are_called=False) else ()
     has_turns = bool(row.keys() & {*_CONVERSATIONS, "text"})  # such a row's id is its digest
-    return row.keys() - known - Problem.model_fields.keys() - (set() if has_turns else {OWN_ID})
+    unread = row.keys() - known - Problem.model_fields.keys() - (set() if has_turns else {OWN_ID})
+    return unread | {f"{column}[].{name}" for name in unread_fields(turns_in(row.get(column)))}
 
 
 def as_pair(row: dict[str, Any], place: str) -> dict[str, Any]:
@@ -190,86 +193,9 @@ def _repeats(text: str, question: str, *others: str) -> bool:
     return template or not question.strip()
 
 
-def read_turns(value: Any, place: str, column: str = "messages") -> list[Message]:
-    """The turns in `column`, which may be text, each with `content` and a role of ROLES or TOOL.
-    Raises InputError that names `place`, column and turn."""
-    raw = unpacked(value)
-    if not isinstance(raw, list) or not raw:
-        raise InputError(f"{place}: field '{column}': expected a list of turns")
-    turns: list[Message] = []
-    for number, turn in enumerate(raw, 1):
-        if turns and isinstance(turn, dict) and turn.get("role") == "exit":
-            continue  # mini-swe-agent's note on how it ended
-        try:
-            turns.append(_turn(turn))
-        except ValueError as error:
-            why = f"{error}, found in turn {number}"
-            raise InputError(f"{place}: field '{column}': {why}") from None
-    return turns
-
-
-def _turn(turn: Any) -> Message:
-    if not isinstance(turn, dict):
-        raise ValueError("expected a 'role' and a 'content'")
-    if turn.keys() == _PLAIN and turn["role"] in ROLES and isinstance(turn["content"], str):
-        return turn
-    name = next((turn[field] for field in ("role", "from") if turn.get(field)), None)
-    role = _ROLES.get(str(name).strip().lower())
-    if role is None:
-        raise ValueError(f"role {name!r:.40} is none of {', '.join(ROLES)}")
-    calls = turn.get(CALLS) or turn.get("function_call")
-    contents = [turn[field] for field in ("content", "value", "text") if field in turn]
-    if not (contents or calls) and role != TOOL:
-        raise ValueError("'content' is missing")
-    content = _text(next((c for c in contents if c is not None), ""))
-    if str(name).strip().lower() in _CALLING:
-        calls, content = content, ""
-    more = calls_of(calls) if calls else {}
-    kept = (*_KEPT.get(role, ()), BROKEN)
-    more |= {field: turn[field] for field in kept if isinstance(turn.get(field), str)}
-    found = (turn[name] for name in THOUGHTS if isinstance(turn.get(name), str))
-    thoughts = next(filter(str.strip, found), "").strip("\n")
-    # Not for an answer that is empty without them, or begins with them as well.
-    if role == "assistant" and thoughts and (content.strip() or calls) and not thoughts_in(content):
-        content = f"<think>\n{thoughts}\n</think>\n\n" + content.lstrip("\n")  # as in Qwen3's
-    weights = {str(turn[name]).lower() for name in _WEIGHTS if name in turn}
-    if role == "assistant" and weights & {"0", "0.0", "false"}:
-        return {"role": role, "content": content, "weight": "0"} | more
-    return {"role": role, "content": content} | more
-
-
-def _text(content: Any) -> str:
-    """A turn's text, or that of its parts in lines, as vLLM joins them."""
-    parts = content if isinstance(content, list) else [content]
-    texts: list[Any] = [part.get("text") if isinstance(part, dict) else part for part in parts]
-    if not all(isinstance(text, str) for text in texts):
-        raise ValueError("'content' is no text")
-    return "\n".join(texts)
-
-
 def turns_in(value: Any) -> Any:
     """The turns that a CSV has as text; other values unchanged."""
     return unpacked(value) if isinstance(value, str) and _TURNS.match(value) else value
-
-
-def literal(text: str) -> Any:
-    """The value of a Python literal, also of a NumPy array as pandas saves it in a CSV: a list
-    without commas, whose texts Python would join. Raises what `ast.literal_eval` does."""
-    text = text.strip()
-    if text.startswith("["):
-        whole = _ELEMENT.sub(lambda found: found[1] + ("," if found[2] else ""), text)
-        if isinstance(value := ast.literal_eval(parse_expression(whole)), list):
-            return value  # else they are several, one a line
-    return ast.literal_eval(parse_expression(text))
-
-
-def unpacked(value: Any) -> Any:
-    """The JSON or Python literal in a text, such as a CSV has; other values unchanged."""
-    if isinstance(value, str):
-        for parse in (json.loads, literal):
-            with suppress(MemoryError, RecursionError, SyntaxError, ValueError):
-                return parse(value)
-    return value
 
 
 def instructed(row: Mapping[str, Any], place: str) -> list[Message]:
@@ -349,7 +275,7 @@ def all_turns(row: dict[str, Any], place: str) -> list[Message]:
 def without_beside(row: dict[str, Any]) -> dict[str, Any]:
     """`row` without system prompts, reasoning and weights in fields of their own."""
     row = {name: row[name] for name in row if name not in SYSTEM}
-    beside = (*THOUGHTS, *_WEIGHTS)
+    beside = (*THOUGHTS, *WEIGHTS)
     for name in _CONVERSATIONS:
         if isinstance(turns := row.get(name), list):
             row[name] = [{n: turn[n] for n in turn if n not in beside} for turn in turns]

@@ -17,9 +17,11 @@ from haloforge.tasks.answered import check_messages as check_messages
 from haloforge.tasks.answered import conversation as conversation
 from haloforge.tasks.answered import reference_conversations as reference_conversations
 from haloforge.tasks.asking import without_note
-from haloforge.tasks.conversations import without_beside
+from haloforge.tasks.conversations import turns_column, without_beside
+from haloforge.tasks.format_4 import conversation_of_format_4
 from haloforge.tasks.forms.adapter import LeftOut
 from haloforge.tasks.forms.own import conversation_in
+from haloforge.tasks.hermes import as_tags
 from haloforge.tasks.notes import Notes, with_progress
 from haloforge.tasks.problems import (
     BUNDLED,
@@ -45,6 +47,7 @@ def read_sft(
     keep_empty: bool = False,
     format_3: bool = False,
     sql: SqlSettings = UNCHANGED,
+    format_4: bool = False,
 ) -> Sequence[list[Message]]:
     """The conversations in `source`: the references of a bundled set such as `starter`, or a file
     of rows; none for None. Rows without a question or an answer are left out, and reported.
@@ -54,8 +57,8 @@ def read_sft(
     `difficulty` selects problems of a bundled set, `limit` a fixed subset of the conversations.
     Without `beside`, system prompts and reasoning in fields of their own are ignored, as in the
     first release; with `keep_empty`, rows with an empty turn stay, as in both releases. With
-    `format_3`, questions lack the notes on SQL and Mono, and tools are not read. Raises InputError
-    with file, line and field.
+    `format_3`, questions lack the notes on SQL and Mono, and tools are not read. With `format_4`,
+    tools are read as in that format. Raises InputError with file, line and field.
     """
     if source is None:
         return []
@@ -73,6 +76,7 @@ def read_sft(
         beside=beside,
         keep_empty=keep_empty,
         format_3=format_3,
+        format_4=format_4 or format_3,
         sql=sql,
     )
     if limit is not None:
@@ -90,6 +94,7 @@ def _conversations(
     beside: bool,
     keep_empty: bool,
     format_3: bool,
+    format_4: bool,
     sql: SqlSettings,
 ) -> Sequence[list[Message]]:
     """Checks every row of the file, and returns a lazy view of the usable ones."""
@@ -102,6 +107,8 @@ def _conversations(
                 conversation(row if beside else without_beside(row), place), TOOLS, TRAJECTORY
             )
         turns = conversation_in(row, place, language, notes.ignored)
+        if format_4 and not row.get("reference") and (column := turns_column(row)):
+            turns = conversation_of_format_4(row, column, place)
         if isinstance(turns, LeftOut):
             return turns
         turns = formatted_conversation(turns, row, place, sql)
@@ -124,8 +131,10 @@ def _conversations(
 
 
 def to_chatml(messages: Iterable[Message]) -> str:
-    """The turns as ChatML text, the form of the `text` field."""
-    return "\n".join(f"<|im_start|>{m['role']}\n{m['content']}<|im_end|>" for m in messages)
+    """The turns as ChatML text, the form of the `text` field. Tools are in Hermes's tags."""
+    return "\n".join(
+        f"<|im_start|>{m['role']}\n{m['content']}<|im_end|>" for m in as_tags([*messages])
+    )
 
 
 def hold_out(

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from haloforge.schema import Message
 from haloforge.tasks import chat
+from haloforge.tasks.encoding import encode_example
 
 if TYPE_CHECKING:
     from transformers import PreTrainedTokenizerBase
@@ -68,7 +69,7 @@ class ConversationRow:
 
     def record(self, encoding: Encoding) -> Record | None:
         """Returns None if no token has a loss. Raises ValueError or KeyError for invalid turns."""
-        encoded = chat.encode_example(
+        encoded = encode_example(
             encoding.tokenizer,
             self.messages,
             encoding.max_length,

@@ -21,7 +21,7 @@ from haloforge.tasks.keys import digest64
 from haloforge.tasks.problems import is_answered, parse_problem
 from haloforge.tasks.sft import check_messages
 from haloforge.tasks.task import Task
-from haloforge.tasks.tools import CALLS, TOOL, TRAJECTORY, uses_tools
+from haloforge.tasks.tools import CALLS, FUNCTIONS, TOOL, TOOLS, TRAJECTORY, tools_in, uses_tools
 from haloforge.verify.extract import extract
 
 Purpose = Literal["sft", "problems"]
@@ -135,14 +135,15 @@ def _conversation(row: dict[str, Any], place: str) -> Checked:
     if "messages" in row:
         try:
             check_messages(messages, place)
-            if uses_tools(messages := read_turns(messages, place)) or row.get(TRAJECTORY):
+            messages = read_turns(messages, place)
+            if uses_tools(messages) or any(map(row.get, (TRAJECTORY, TOOLS, FUNCTIONS))):
                 messages = conversation(row, place)
             checked.turns = asked_turns(messages, None, text_in(row, "system", place))
         except InputError as error:
             checked.faults.append((Kind.SCHEMA, _reason(error, place)))
     elif "text" not in row:
         checked.faults.append((Kind.SCHEMA, "field 'text' (ChatML) or 'messages' is missing"))
-    is_plain = checked.turns and not uses_tools(checked.turns)
+    is_plain = checked.turns and not (uses_tools(checked.turns) or tools_in(checked.turns))
     if is_plain and isinstance(text, str) and not _agree(text, checked.turns):
         checked.faults.append((Kind.CHATML, "'text' says other than 'messages'"))
     elif "text" in row and not checked.turns:
@@ -189,7 +190,11 @@ def key_of(turns: list[Message], form: str = "turns") -> int:
     """A digest of 64 bits of turns, and of the `form` in which a model gets them."""
     return digest64(
         form,
-        *(part for turn in turns for part in (turn["role"], turn["content"] + turn.get(CALLS, ""))),
+        *(
+            part
+            for turn in turns
+            for part in (turn["role"], turn["content"] + turn.get(CALLS, "") + turn.get(TOOLS, ""))
+        ),
     )
 
 

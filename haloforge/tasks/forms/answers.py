@@ -83,4 +83,4 @@ def conversation_of(row: Row) -> list[Message] | LeftOut:
 
 
 INSTRUCTIONS = Adapter(InstructionOptions, (INSTRUCTION,), adapt_instruction, fences=True)
-CHAT = Adapter(Options, (shape("messages"), shape("text")), adapt_chat)
+CHAT = Adapter(Options, (shape("messages", "tools functions"), shape("text")), adapt_chat)

@@ -1,0 +1,101 @@
+"""Encodes a conversation as the tokens and the mask of a training example."""
+
+from functools import lru_cache
+from typing import TYPE_CHECKING
+
+from haloforge.schema import Message
+from haloforge.tasks.chat import (
+    OPENED,
+    Encoded,
+    end_of_turn_ids,
+    ensure_template,
+    given_start,
+    thoughts_in,
+    token_ids,
+    trained_end_id,
+)
+from haloforge.tasks.hermes import HERMES
+from haloforge.tasks.replies import Replies
+from haloforge.tasks.tool_replies import ToolReplies, require_tools
+from haloforge.tasks.tools import CALLS, TOOL, TRAJECTORY, calls_of, tools_in, uses_tools
+
+if TYPE_CHECKING:
+    from transformers import PreTrainedTokenizerBase
+
+
+def encode_example(
+    tokenizer: "PreTrainedTokenizerBase",
+    messages: list[Message],
+    max_length: int,
+    answer_start: str = "",
+    last_only: bool = False,
+    thoughts: bool = True,
+    end_id: int | None = None,
+) -> Encoded | None:
+    """Tokens of a conversation that ends with an assistant's answer, cut at `max_length`.
+
+    Trained on are the tokens of each answer, or of the `last_only`, and one end of turn, without
+    `answer_start`, which the model was given, and with those of its reasoning only if `thoughts`.
+    Where the template rewrites an answer once another turn follows (it may drop the reasoning),
+    that answer and all before it are masked: the model never writes the rewritten text. What stands
+    around an answer is as the template has it. In a trajectory, earlier answers stay as they were
+    written instead, as they do while an episode is sampled. Not trained on are answers
+    of weight 0. None where the last answer is empty or no trained token is left.
+    The last answer ends with `end_id`, by default `trained_end_id`; other ends of turn are masked.
+    Raises ValueError where the last turn is not an assistant's.
+    """
+    if not messages or messages[-1]["role"] != "assistant":
+        raise ValueError("expected the last message to have role 'assistant'")
+    if uses_tools(messages) or tools_in(messages):
+        require_tools(tokenizer, messages)
+    if not messages[-1]["content"] and CALLS not in messages[-1]:
+        return None
+    end_of_turn, *other_ends = end_of_turn_ids(tokenizer)
+    end_id = trained_end_id(tokenizer) if end_id is None else end_id
+    kind = ToolReplies if any(CALLS in turn for turn in messages) else Replies
+    is_long = sum(turn["role"] == "assistant" for turn in messages) > 1
+    has_whole_history = is_long and _counts_turns(tokenizer, ensure_template(tokenizer), kind)
+    last = len(messages) - 1
+    ids: list[int] = []
+    trained: list[bool] = []
+    for reply in kind(tokenizer, messages, has_whole_history).since(last if last_only else 0):
+        start = given_start(tokenizer, reply.given, answer_start) if reply.position == last else ""
+        start = start if reply.text.startswith(start) else ""
+        if not thoughts and not start:
+            opened = OPENED.search(reply.given)
+            start = thoughts_in(reply.text, opened[1] if opened else "")
+        # The model's text is encoded separately, as it was sampled: no token spans the two.
+        masked = token_ids(tokenizer, reply.given) + token_ids(tokenizer, start)
+        answer = token_ids(tokenizer, reply.text.removeprefix(start))
+        ending = list(tokenizer.convert_tokens_to_ids([reply.end])) if reply.end else []
+        if reply.position == last:
+            if not answer:
+                return None
+            ending = [end_id] if ending == [end_of_turn] else ending
+        has_loss = bool(answer) and messages[reply.position].get("weight") != "0"
+        ids += [*masked, *answer, *ending]
+        trained += [False] * len(masked) + [has_loss] * len(answer)
+        trained += [has_loss and each in (end_id, *other_ends) for each in ending]
+        if len(ids) >= max_length:
+            break
+    return Encoded(ids[:max_length], trained[:max_length]) if any(trained[:max_length]) else None
+
+
+@lru_cache(maxsize=4)
+def _counts_turns(tokenizer: "PreTrainedTokenizerBase", template: str, kind: type[Replies]) -> bool:
+    """Whether the text of a turn depends on how many came before it, as a call's number does."""
+    turns: list[Message] = []
+    for number in range(3):
+        turns.append({"role": "user", "content": "x"})
+        if kind is ToolReplies:
+            call_id = f"call{number:05}"
+            call = calls_of({"name": "x", "arguments": {"x": 1}, "id": call_id})
+            turns.append({"role": "assistant", "content": ""} | call)
+            turns.append({"role": TOOL, "content": "x", "name": "x", "tool_call_id": call_id})
+        turns.append({"role": "assistant", "content": "x"})
+    if CALLS not in template:
+        turns[0][TRAJECTORY] = HERMES
+    try:
+        return [*kind(tokenizer, turns).since(0)] != [*kind(tokenizer, turns, True).since(0)]
+    except ValueError:
+        return True

@@ -1,0 +1,68 @@
+"""The format of Hermes and Qwen, which has tools, calls and results as tags in a turn's text."""
+
+import json
+import re
+from collections.abc import Iterable, Iterator
+
+from haloforge.schema import Message
+from haloforge.tasks.tools import CALLS, TOOL, TOOLS, TRAJECTORY, calls_of, tools_in, without
+from haloforge.verify.blocks import reasoning_length
+
+HERMES = "hermes"
+"""The `trajectory_format` of a conversation that had its calls in its text."""
+_CALL = re.compile(r"<tool_call>((?:\s|\\n)*+[{\[](?:(?!<tool_call>).)*?)</tool_call>", re.S)
+_RESULT = re.compile(r"<tool_response>\n?((?:(?!<tool_response>).)*?)\n?</tool_response>", re.S)
+
+
+def split_calls(text: str) -> tuple[str, list[str]]:
+    """A reply without its calls, and the JSON of each. A call in its reasoning is only text."""
+    length = reasoning_length(text)
+    parts = _CALL.split(text[length:])
+    if len(parts) == 1:
+        return text, []
+    # Some rows of Hermes's own data have a backslash and an n in place of a line end.
+    calls = [each.strip().removeprefix("\\n").removesuffix("\\n") for each in parts[1::2]]
+    said = "\n".join(part.rstrip() for part in parts[::2] if part.replace("\\n", "").strip())
+    return text[:length] + (said or parts[0] * bool(length)), calls
+
+
+def from_tags(turns: Iterable[Message]) -> Iterator[Message]:
+    """The turns with their calls in a field, and with a turn for each result."""
+    has_called = False
+    for turn in turns:
+        text = turn["content"]
+        if turn["role"] == "assistant":
+            content, calls = (text, []) if CALLS in turn else split_calls(text)
+            has_called = bool(calls) or CALLS in turn
+            yield turn | {"content": content} | calls_of(calls)
+        elif has_called and text.strip() and not _RESULT.sub("", text).strip():
+            yield from (turn | {"role": TOOL, "content": each} for each in _RESULT.findall(text))
+        else:
+            yield turn
+
+
+def is_hermes(turns: Iterable[Message]) -> bool:
+    return any(turn.get(TRAJECTORY) == HERMES for turn in turns)
+
+
+def lists_tools(turn: Message) -> bool:
+    """Whether a system prompt has the tools in its text."""
+    return turn["role"] == "system" and bool(re.search(r"<tools>\s*[\[{]", turn["content"]))
+
+
+def as_tags(turns: list[Message]) -> list[Message]:
+    """The turns with all use of tools in their text."""
+    tagged = without(turns, CALLS, TOOLS)
+    for turn, given in zip(tagged, turns, strict=True):
+        if turn["role"] == TOOL:
+            turn["content"] = f"<tool_response>\n{turn['content']}\n</tool_response>"
+        for call in json.loads(given.get(CALLS, "[]")):
+            gap = "" if turn["content"][-1:] in "\n" else "\n"
+            function = json.dumps(call["function"], ensure_ascii=False)
+            turn["content"] += f"{gap}<tool_call>\n{function}\n</tool_call>"
+    if tools := tools_in(turns):
+        if tagged[0]["role"] != "system":
+            tagged.insert(0, {"role": "system", "content": ""})
+        listed = "\n".join(json.dumps(each, ensure_ascii=False) for each in tools)
+        tagged[0]["content"] = f"{tagged[0]['content']}\n\n<tools>\n{listed}\n</tools>".lstrip()
+    return tagged

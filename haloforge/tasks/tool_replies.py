@@ -1,0 +1,188 @@
+"""Finds the replies of a conversation with tool calls in the text of any chat template.
+
+Templates rewrite earlier turns, so one rendering is no prefix of the next. Stand-ins with a marker
+in place of their text show where a turn begins and ends.
+"""
+
+import json
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+from itertools import takewhile
+from typing import TYPE_CHECKING
+
+from haloforge.schema import Message
+from haloforge.tasks.chat import OPENED, SENTINEL, continuation, first_mark, render, split_reasoning
+from haloforge.tasks.replies import Replies, Reply
+from haloforge.tasks.tools import CALLS, TOOL, TOOLS, calls_of, with_first_calls, without
+from haloforge.verify.blocks import OPENS_REASONING, REASONED
+
+if TYPE_CHECKING:
+    from transformers import PreTrainedTokenizerBase
+
+_TEXT = "haloforgecalltext"
+"""Stands for the text beside a call, which Gemma's template writes after the call's result."""
+_PIECE = re.compile(r"<[^<>\s]{1,60}>|\[/?[A-Z_]{1,60}\]|.", re.S)
+_EMPTY_REASONING = re.compile(rf"\s*(?:{OPENS_REASONING})\s*(?:{REASONED.pattern})\s*")
+
+
+class ToolReplies(Replies):
+    """Each reply has the form that it keeps in later prompts, or else that of a last turn."""
+
+    def since(self, start: int) -> Iterator[Reply]:
+        messages = self._messages
+        positions = [at for at in self._positions if at >= max(start, self._first)]
+        history = messages[: positions[0]]
+        given = self._render(history)
+        moved = None
+        for at, following in zip(positions, [*positions[1:], len(messages)], strict=True):
+            turn = messages[at]
+            context = [*history[:-1], history[-1] | {"content": SENTINEL}]
+            if CALLS in context[-1]:
+                raise ValueError(f"turn {at}: expected the result of its tool call after it")
+            is_last = following == len(messages)
+            later = _continued(turn) if is_last else messages[at + 1 : following]
+            history = [*self._before(at), _stand_in(turn), *later]
+            opening = self._tail(context, True)
+            text = self._tail([*context, turn], False).rstrip()
+            gap = ""
+            if not (is_last and text.endswith(tuple(self._ends))):
+                text, gap = self._followed(text, history, len(later), turn)
+                text = self._lasting([*context, turn, *later], opening, gap, turn) or text
+            text, end, gap = self._split_at_end(text, gap)
+            kept, text = self._after_prompt(opening, text, turn)
+            given = given.removesuffix(opening.removeprefix(kept))
+            if moved:
+                result, _, given = given.partition(_TEXT)
+                yield moved._replace(given=result)
+            thoughts, said = split_reasoning(turn["content"])
+            moved = Reply(at, "", said.strip(), "") if _TEXT in gap and not is_last else None
+            if not (moved or _has(text, said)):
+                raise _dropped(f"text beside a tool call (turn {at + 1})")
+            if not _has(text, thoughts):
+                text = self._with_reasoning(context, kept, text, thoughts)
+            if end not in self._ends and is_last:
+                end = self._ends[0]
+            yield Reply(at, given, text, end)
+            given = gap
+
+    def _tail(self, turns: list[Message], generation_prompt: bool) -> str:
+        """The text after the last marker."""
+        _, marker, tail = self._render(turns, generation_prompt).rpartition(SENTINEL)
+        if not marker:
+            raise _dropped("tool calls or their results")
+        return tail
+
+    def _followed(
+        self, text: str, history: list[Message], num_later: int, turn: Message
+    ) -> tuple[str, str]:
+        """The `text` of a last `turn` without what only a last turn has, and the text that follows
+        it. `history` ends with a stand-in for it and `num_later` other turns."""
+        closing = self._tail(history[: len(history) - num_later], False).rstrip()
+        after = self._tail(history, True)
+        shared = _common_start(closing, after)
+        said = split_reasoning(turn["content"])[1].strip()
+        dropped = closing.removeprefix(shared).replace(_TEXT, said)
+        return text.removesuffix(dropped), after.removeprefix(shared)
+
+    def _lasting(self, turns: list[Message], opening: str, gap: str, turn: Message) -> str:
+        """The text of `turn` in the next prompt. It is empty if that lacks a part of it."""
+        text = self._tail(turns, True)
+        if not (text.startswith(opening) and text.endswith(gap)):
+            return ""
+        text = text.removesuffix(gap)
+        return text if all(_has(text, part) for part in split_reasoning(turn["content"])) else ""
+
+    def _split_at_end(self, text: str, gap: str) -> tuple[str, str, str]:
+        """The token that ends a reply is the last of its `text`, or the first of the `gap`."""
+        for end in filter(text.endswith, self._ends):
+            return text.removesuffix(end), end, gap
+        end = first_mark(self._tokenizer, gap)
+        space, _, rest = gap.partition(end) if end else ("", "", gap)
+        return text + space, end, rest
+
+    def _after_prompt(self, opening: str, text: str, turn: Message) -> tuple[str, str]:
+        """The part of the prompt's `opening` that is kept, and the reply after it. The two differ
+        if only one of the prompt and the turn has reasoning."""
+        if text.startswith(opening):
+            return opening, text.removeprefix(opening)
+        shared = _common_start(opening, text)
+        reply = text.removeprefix(shared)
+        has_thoughts = bool(split_reasoning(turn["content"])[0])
+        if _EMPTY_REASONING.fullmatch(opening.removeprefix(shared)) and not has_thoughts:
+            return opening, reply  # it is in every prompt that the model will see
+        if OPENED.search(opening) and not REASONED.search(reply):
+            return opening, reply if has_thoughts else continuation(opening, reply)
+        return shared, reply
+
+    def _with_reasoning(
+        self, context: list[Message], opening: str, text: str, thoughts: str
+    ) -> str:
+        """A reply with the reasoning that its template removes, if its marks can be found."""
+        tagged = f"<think>\n{thoughts}\n</think>\n\n"
+        call = {"role": "assistant", "content": ""} | calls_of({"name": "x", "id": "x" * 9})
+        with suppress(ValueError):  # Gemma's first template has reasoning only before a call
+            bare = self._tail([*context, call], False).removeprefix(opening)
+            reasoned = self._tail([*context, call | {"content": tagged}], False)
+            if thoughts in reasoned and reasoned.startswith(opening) and reasoned.endswith(bare):
+                return reasoned.removeprefix(opening).removesuffix(bare) + text
+        if "</think>" not in self._tokenizer.chat_template or REASONED.search(opening + text):
+            raise _dropped("reasoning")
+        return continuation(opening, tagged + text)
+
+
+def _stand_in(turn: Message) -> Message:
+    if CALLS not in turn:
+        return {"role": "assistant", "content": SENTINEL}
+    calls = json.loads(turn[CALLS])
+    for call in calls:
+        function = call["function"]
+        function["arguments"] = dict.fromkeys(function["arguments"] or ["x"], SENTINEL)
+    has_text = split_reasoning(turn["content"])[1].strip()
+    return {"role": "assistant", "content": _TEXT if has_text else ""} | calls_of(calls)
+
+
+def _continued(turn: Message) -> list[Message]:
+    """A turn that could follow the last reply. GLM ends a reply only with the next turn's mark."""
+    if CALLS not in turn:
+        return [{"role": "user", "content": "x"}]
+    return [
+        {"role": TOOL, "content": "x", "name": "x", "tool_call_id": call.get("id", "")}
+        for call in json.loads(turn[CALLS])
+    ]
+
+
+def _common_start(first: str, second: str) -> str:
+    """It does not end inside a tag."""
+    pairs = zip(_PIECE.finditer(first), _PIECE.finditer(second), strict=False)
+    return "".join(one[0] for one, _ in takewhile(lambda pair: pair[0][0] == pair[1][0], pairs))
+
+
+def _has(text: str, part: str) -> bool:
+    """Templates change the white space in a turn's text."""
+    return "".join(part.split()) in "".join(text.split())
+
+
+def _dropped(part: str) -> ValueError:
+    return ValueError(
+        f"the model's chat template drops its {part}; use a model that was made for such tool "
+        "calls, such as Qwen2.5-Coder-Instruct"
+    )
+
+
+def require_tools(tokenizer: "PreTrainedTokenizerBase", messages: list[Message]) -> None:
+    """Raises ValueError if the template leaves out a part of the conversation's use of tools."""
+    whole = render(tokenizer, messages, generation_prompt=False)
+    others = {
+        "tool calls": without(messages, CALLS),
+        "parallel tool calls": with_first_calls(messages),
+        "tool results": [t | {"content": SENTINEL} if t["role"] == TOOL else t for t in messages],
+        "tools": without(messages, TOOLS),
+    }
+    for part, other in others.items():
+        try:
+            is_dropped = other != messages and render(tokenizer, other, False) == whole
+        except ValueError:  # the template has noticed the difference
+            continue
+        if is_dropped:
+            raise _dropped(part)

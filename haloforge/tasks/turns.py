@@ -1,0 +1,200 @@
+"""Converts the turns of other trainers and APIs to one form: that of transformers' templates."""
+
+import json
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from haloforge.errors import InputError
+from haloforge.schema import Message
+from haloforge.tasks.chat import ROLES, thoughts_in
+from haloforge.tasks.hermes import split_calls
+from haloforge.tasks.literals import unpacked
+from haloforge.tasks.tools import (
+    BROKEN,
+    CALLS,
+    TOOL,
+    TOOLS,
+    TRAJECTORY,
+    calls_of,
+    tools_of,
+    without_nulls,
+)
+
+CALLING = ("tool_call", "function_call")
+"""The roles of a turn that is only a call, in ShareGPT, ms-swift and OpenAI's Responses."""
+_RESULTS = ("tool_response", "observation", "function", "function_response", "function_call_output")
+_ROLES = {
+    **dict.fromkeys(("system", "developer"), "system"),
+    **dict.fromkeys(("user", "human", "prompter"), "user"),
+    **dict.fromkeys(("assistant", "gpt", "chatgpt", "bing", "bard", "model"), "assistant"),
+    **dict.fromkeys(("bot", "ai", *CALLING), "assistant"),
+    **dict.fromkeys((TOOL, "ipython", *_RESULTS), TOOL),
+}
+_ROLE_FIELDS = ("role", "from", "type")
+CONTENT_FIELDS = ("content", "value", "text", "output")
+CALL_FIELDS = (CALLS, "function_call")
+_ID_FIELDS = ("tool_call_id", "tool_use_id", "call_id", "tool_call_ids")
+_KEPT = {TOOL: ("name",), "user": (TRAJECTORY,)}
+THOUGHTS = ("reasoning_content", "reasoning", "thinking")
+"""Where a turn has its reasoning for the templates of Qwen3 and gpt-oss, and from vLLM."""
+WEIGHTS = ("weight", "train", "training", "train_on_turn", "loss")
+"""Fields that say, with 0 or false, that a turn has no loss: OpenAI's, axolotl's and ms-swift's."""
+_FALSE = ("0", "0.0", "false")
+_KNOWN = {
+    *(*_ROLE_FIELDS, *CONTENT_FIELDS, *CALL_FIELDS, *_ID_FIELDS, *THOUGHTS, *WEIGHTS),
+    *(TOOLS, TRAJECTORY, BROKEN, "functions", "name", "arguments", "id", "extra"),
+}
+
+
+def read_turns(value: Any, place: str, column: str = "messages") -> list[Message]:
+    """The turns in `column`, which may be text, each with `content` and a role of ROLES or TOOL.
+    Raises InputError that names `place`, column and turn."""
+    raw = unpacked(value)
+    if not isinstance(raw, list) or not raw:
+        raise InputError(f"{place}: field '{column}': expected a list of turns")
+    is_padded = any(map(_is_padded, raw))
+    turns: list[Message] = []
+    for number, given in enumerate(raw, 1):
+        try:
+            if not isinstance(given, dict):
+                raise ValueError("expected a 'role' and a 'content'")
+            if turns and given.get("role") == "exit":
+                continue  # mini-swe-agent's note on how it ended
+            for turn in _split(given, is_padded):
+                if turns and turns[-1]["role"] == "assistant" and role_name(given) in CALLING:
+                    turns[-1] = _joined(turns[-1], turn)
+                else:
+                    turns.append(turn)
+        except ValueError as error:
+            why = f"{error}, found in turn {number}"
+            raise InputError(f"{place}: field '{column}': {why}") from None
+    return turns
+
+
+def unread_fields(value: Any) -> set[str]:
+    """The fields of these turns that have a value and no effect, such as a weight of 0.5."""
+    turns = unpacked(value)
+    return {
+        str(name)
+        for turn in (turns if isinstance(turns, list) else ())
+        for name, field in (turn.items() if isinstance(turn, dict) else ())
+        if field not in (None, "", [], {})
+        if name not in _KNOWN
+        or (name in WEIGHTS and str(field).lower() not in (*_FALSE, "1", "1.0", "true"))
+    }
+
+
+def role_name(turn: Mapping[str, Any]) -> str:
+    """The role as the data set names it."""
+    return str(_first(turn, _ROLE_FIELDS)).strip().lower()
+
+
+def _first(turn: Mapping[str, Any], fields: Sequence[str]) -> Any:
+    return next(filter(None, map(turn.get, fields)), None)
+
+
+def _is_padded(turn: Any) -> bool:
+    """Parquet gives each object the keys of all others, with null. A user's turn then has calls."""
+    if not isinstance(turn, dict) or _ROLES.get(role_name(turn)) != "user":
+        return False
+    blocks = turn["content"] if isinstance(turn.get("content"), list) else []
+    if any(isinstance(each, dict) and each.get("input", "") is None for each in blocks):
+        return True
+    return any(turn.get(field, "") is None for field in CALL_FIELDS)
+
+
+def _split(turn: dict[str, Any], is_padded: bool) -> list[Message]:
+    """Anthropic has reasoning, calls and results as blocks of a turn's content."""
+    if len(turn) == 2 and turn.get("role") in ROLES and isinstance(turn.get("content"), str):
+        return [turn]
+    if is_padded:
+        turn = {name: without_nulls(value) for name, value in turn.items()}
+    if not isinstance(turn.get("content"), list) or _ROLES.get(role_name(turn)) == TOOL:
+        return [_turn(turn)]
+    blocks: dict[str, list[Any]] = {"tool_use": [], "tool_result": [], "thinking": []}
+    texts: list[Any] = []
+    for each in map(_block, turn["content"]):
+        blocks.get(str(each.get("type")) if isinstance(each, dict) else "", texts).append(each)
+    rest = {**turn, "content": texts, CALLS: turn.get(CALLS) or blocks["tool_use"]}
+    if blocks["thinking"]:
+        rest["thinking"] = text_of([each.get("thinking") for each in blocks["thinking"]])
+    results = [_turn({**each, "role": TOOL}) for each in blocks["tool_result"]]
+    is_empty = not (texts or blocks["tool_use"] or blocks["thinking"])
+    return results if results and is_empty else [*results, _turn(rest)]
+
+
+def _block(given: Any) -> Any:
+    """LLaMA-Factory's blocks have other names than Anthropic's."""
+    match given:
+        case {"type": "reasoning", "value": value}:
+            return {"type": "thinking", "thinking": value}
+        case {"type": "tool_call", "value": value}:
+            return {"type": "tool_use", "function": unpacked(value)}
+        case {"type": "text", "value": value}:
+            return value
+    return given
+
+
+def _turn(turn: dict[str, Any]) -> Message:
+    role = _ROLES.get(role_name(turn))
+    if role is None:
+        raise ValueError(f"role {_first(turn, _ROLE_FIELDS)!r:.40} is none of {', '.join(ROLES)}")
+    calls = _first(turn, CALL_FIELDS)
+    is_call = role_name(turn) in CALLING
+    contents = [turn[field] for field in CONTENT_FIELDS if field in turn]
+    if not (contents or calls or is_call) and role != TOOL:
+        raise ValueError("'content' is missing")
+    value = next((each for each in contents if each is not None), "")
+    content = _data_text(value) if is_call or role == TOOL else text_of(value)
+    if is_call and not calls:
+        content, calls = _call_in(content) if content else ("", turn)
+    more = calls_of(calls) if calls else {}
+    if role in ("system", "user"):
+        more |= tools_of(_first(turn, (TOOLS, "functions")), are_called=False)
+    kept = (*_KEPT.get(role, ()), BROKEN)
+    more |= {field: turn[field] for field in kept if isinstance(turn.get(field), str)}
+    if role == TOOL and (call_id := _first(turn, _ID_FIELDS)):
+        more["tool_call_id"] = str(call_id[0] if isinstance(call_id, list) else call_id)
+    if role != "assistant":
+        return {"role": role, "content": content} | more
+    found = (turn[name] for name in THOUGHTS if isinstance(turn.get(name), str))
+    thoughts = next(filter(str.strip, found), "").strip("\n")
+    # Not for an answer that is empty without them, or begins with them as well.
+    if thoughts and (content.strip() or calls) and not thoughts_in(content):
+        content = f"<think>\n{thoughts}\n</think>\n\n" + content.lstrip("\n")  # as in Qwen3's
+    if any(str(turn.get(name)).lower() in _FALSE for name in WEIGHTS):
+        return {"role": role, "content": content, "weight": "0"} | more
+    return {"role": role, "content": content} | more
+
+
+def _call_in(text: str) -> tuple[str, Any]:
+    """The reasoning before the JSON of a call, as LLaMA-Factory allows it, and that call."""
+    content, calls = split_calls(text)
+    if calls:
+        return content, calls
+    call = text.removeprefix(thoughts_in(text)).lstrip()
+    return text.removesuffix(call).lstrip(), call or "{}"
+
+
+def _joined(reply: Message, call: Message) -> Message:
+    """A reply's text and its parallel calls are one turn, which has one weight."""
+    calls = [*json.loads(reply.get(CALLS, "[]")), *json.loads(call.get(CALLS, "[]"))]
+    return reply | call | {"content": reply["content"] + call["content"]} | calls_of(calls)
+
+
+def text_of(content: Any) -> str:
+    """A turn's text, or that of its parts in lines, as vLLM joins them. Raises ValueError."""
+    parts = map(_block, content if isinstance(content, list) else [content])
+    texts: list[Any] = [part.get("text") if isinstance(part, dict) else part for part in parts]
+    if not all(isinstance(text, str) for text in texts):
+        raise ValueError("'content' is no text")
+    return "\n".join(texts)
+
+
+def _data_text(value: Any) -> str:
+    """A call or a result as text. Any value but a text or its parts is written as JSON."""
+    parts = value if isinstance(value, list) else [value]
+    kinds = {str(part.get("type")) if isinstance(part, dict) else "" for part in parts}
+    if isinstance(value, str) or kinds & {"text", "input_text", "image", "image_url"}:
+        return text_of(value)
+    return json.dumps(value, ensure_ascii=False, default=str)
