@@ -158,7 +158,9 @@ def _record(settings: Settings, results: Mapping[str, Result]) -> dict[str, Any]
     }
 
 
-def _settings_digest(settings: Settings, released: bool = False, format_3: bool = False) -> str:
+def _settings_digest(
+    settings: Settings, released: bool = False, format_3: bool = False, format_4: bool = False
+) -> str:
     """A digest of the settings and data that decide the result, except the seed. If `released`,
     files are read as both releases did."""
     # Neither the number of engines nor what each chooses to generate at once changes an answer.
@@ -194,6 +196,7 @@ def _settings_digest(settings: Settings, released: bool = False, format_3: bool 
         tuned.limit,
         keep_empty=released,
         format_3=format_3,
+        format_4=format_4,
         sql=settings.sql,
     )
     return digest(json.dumps(identity, sort_keys=True), *map(prompts_digest, problems), *rows)
@@ -227,6 +230,8 @@ def _base_digest(settings: Settings) -> str | None:
 
 
 def _is_of_release(made_with: str, settings: Settings) -> bool:
+    if made_with == _settings_digest(settings, format_4=True):
+        return True
     if made_with == _settings_digest(settings, format_3=True):
         return True
     try:
