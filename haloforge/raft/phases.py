@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from copy import copy
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from itertools import compress
@@ -33,6 +34,7 @@ from haloforge.store.clock import StageTimer
 from haloforge.store.layout import DROPPED, INFO_FILE, OPTIMIZER, SECONDS, TRAINED, CycleFolder
 from haloforge.store.remote import saved
 from haloforge.tasks.keys import question_of
+from haloforge.train.objectives import BatchSize
 from haloforge.train.settings import TrainSettings
 
 PHASES = ["sample_and_verify", "select", "train", "evaluate"]
@@ -180,8 +182,16 @@ class TrainingCycle:
         """Without a `selection`, repeats a finished training for its optimizer's state."""
         run, settings = self.run, self._training
         if selection is None:  # raft.cycles may have grown since, which changes the schedule
-            rate = read_info(self.folder.adapter).training["learning_rate"]
-            settings = settings.model_copy(update={"learning_rate": rate})
+            record = read_info(self.folder.adapter).training
+            settings = settings.model_copy(update={"learning_rate": record["learning_rate"]})
+            counts = record["selection"]
+        else:
+            counts = selection.summary()
+        objective = copy(run.objective)
+        # A cycle of format 4 has no such counts, and was trained without them.
+        objective.skipped = BatchSize(
+            counts.get("skipped_rows", 0), counts.get("skipped_tokens", 0)
+        )
         update_policy(
             run.session,
             policy,
@@ -193,7 +203,7 @@ class TrainingCycle:
             cycle=self.number,
             system=run.system,
             data=describe_data(run),
-            objective=run.objective,
+            objective=objective,
             sampler=self._sampler,
             questions=map(question_of, self._asked(selection)) if selection else (),
             facts=self._facts(selection) if selection else None,

@@ -10,6 +10,9 @@ from haloforge.train.objectives import Objective
 from haloforge.train.plan import learning_rate, warmup_steps
 from haloforge.train.settings import TrainSettings
 
+_MIN_WARMUP = 3
+"""Adam's first update moves every weight by the learning rate, however noisy the gradient is."""
+
 
 @dataclass(frozen=True)
 class CycleSchedule:
@@ -78,8 +81,10 @@ class ShortCycleSchedule(CycleSchedule):
 
     def training(self, training: TrainSettings, cycle: int, num_samples: int) -> TrainSettings:
         """The schedule runs over the cycles. The batch size only decides the number of workers."""
+        cycles = self.config.cycles
+        min_warmup = min(_MIN_WARMUP, cycles // 3) if training.warmup_ratio else 0
         changes = {
-            "learning_rate": learning_rate(cycle - 1, self.config.cycles, training),
+            "learning_rate": learning_rate(cycle - 1, cycles, training, min_warmup),
             "schedule": "constant",
             "warmup_ratio": 0.0,
             "batch_size": -(-num_samples // self.steps),

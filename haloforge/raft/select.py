@@ -25,7 +25,7 @@ from haloforge.store.layout import TRAINED, CycleFolder
 from haloforge.store.reader import read_table
 from haloforge.store.repairs import later_attempts, repairs_table
 from haloforge.store.shards import sample_shards
-from haloforge.train.objectives import RAFT, Objective
+from haloforge.train.objectives import RAFT, BatchSize, Objective
 from haloforge.verify.settings import VerifySettings
 
 Array = np.ndarray[Any, Any]
@@ -71,6 +71,9 @@ class Selection:
     """The mean of the reward that the objective learns from. `mean_reward` is the graded one."""
     has_tests: bool = False
     """Whether any of the cycle's problems has tests."""
+    skipped_rows: int = 0
+    """The samples that have no gradient, but count in the mean of the loss."""
+    skipped_tokens: int = 0
 
     @property
     def faults(self) -> str:
@@ -177,6 +180,7 @@ def select(
     training_set.write_training_set(path, parts, len(kept) + earlier.counts.kept)
     first_outcomes = np.array(OUTCOMES)[own["outcome"][is_first]]
     outcomes, numbers = np.unique(first_outcomes, return_counts=True)
+    skipped = _skipped(candidates, kept, rules, objective)
     return Selection(
         path=path,
         cycle=cycle,
@@ -199,7 +203,23 @@ def select(
         kept_repairs=int((~is_first).sum()),
         training_reward=_training_reward(candidates, scan, rules, objective),
         has_tests=bool(scan.has_tests.any()),
+        skipped_rows=int(skipped.rows),
+        skipped_tokens=int(skipped.tokens),
     )
+
+
+def _skipped(
+    candidates: Columns, kept: Array, rules: RaftSettings, objective: Objective
+) -> BatchSize:
+    """A short cycle is one batch, of which these samples need no forward pass. As in TRL, a masked
+    sample counts as a completion without tokens. Refilling replaces groups instead."""
+    is_batch = rules.problems_per_cycle and not rules.max_refills
+    if not is_batch or objective.best_only or not objective.counts_skipped:
+        return BatchSize()
+    is_masked = (candidates["cut_off"] == 1) & (not rules.train_on_truncated)
+    is_skipped = is_masked | (candidates["weight"] == 0)
+    is_skipped[kept] = False
+    return BatchSize(is_skipped.sum(), candidates["tokens"][is_skipped & ~is_masked].sum())
 
 
 def _training_reward(

@@ -31,6 +31,7 @@ from haloforge.train.loss import (
     objective_sum,
 )
 from haloforge.train.metrics import StepMetrics
+from haloforge.train.objectives import BatchSize
 from haloforge.train.plan import learning_rate, plan_steps
 from haloforge.train.probe import measure_probe, score_probe
 from haloforge.train.progress import sending_folder
@@ -217,8 +218,12 @@ class _Worker:
         seeds = np.random.SeedSequence([settings.seed, self._steps_before + step, self._rank])
         torch.manual_seed(int(seeds.generate_state(1)[0]))
         rate = learning_rate(step, self._plan.num_steps, settings)
-        num_trained = self._examples.trained_tokens(self._plan.rows(step))
-        means = (total / num_trained for total in self._accumulate(step, num_trained))
+        rows = self._plan.rows(step)
+        num_trained = self._examples.trained_tokens(rows)
+        trained = BatchSize(rows=len(rows), tokens=num_trained)
+        divisor = self._job.objective.divisor(trained, self._plan.steps_per_epoch)
+        loss, clipped, kl = self._accumulate(step, divisor)
+        means = loss / divisor.tokens, clipped / num_trained, kl / num_trained
         loss, clipped, kl, ended = self._sum(*means, float(self._is_ended()))
         if ended:
             return None
@@ -246,20 +251,20 @@ class _Worker:
             kl=kl if self._kl else None,
         )
 
-    def _accumulate(self, step: int, num_trained: int) -> tuple[float, float, float]:
+    def _accumulate(self, step: int, divisor: BatchSize) -> tuple[float, float, float]:
         """Accumulate this worker's gradients for the global batch; returns the sum of its losses,
         the number of its tokens whose ratio was clipped, and the sum of their KL divergence.
 
-        Each micro-batch is scaled by `num_trained`, the batch's tokens with loss, so that the
+        Each micro-batch is scaled by the `divisor` of the whole batch, so that the
         gradient does not depend on the split, and by the number of workers, as DeepSpeed averages
         over them.
         """
         from haloforge.train.engine import GradientSums
 
         engine = self._engine
-        mean_length = num_trained / len(self._plan.rows(step))
+        mean_length = divisor.tokens / divisor.rows
         total, clipped = torch.zeros(2, dtype=torch.float64, device=engine.device)
-        scale = self._num_workers / num_trained
+        scale = self._num_workers / divisor.tokens
         micro_batches, sums = self._reader.micro_batches(self._plan, step), GradientSums(engine)
         for number, sequences in enumerate(micro_batches, 1):
             last = number == len(micro_batches)

@@ -10,7 +10,7 @@ import runpy
 from difflib import get_close_matches
 from functools import cache
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from haloforge.errors import InputError
 from haloforge.schema import digest
@@ -22,6 +22,13 @@ if TYPE_CHECKING:
     from haloforge.model.policy import Policy
 
     Array = np.ndarray[Any, Any]
+
+
+class BatchSize(NamedTuple):
+    """Numbers of completions, and of their tokens that are not masked."""
+
+    rows: float = 0
+    tokens: float = 0
 
 
 class Objective:
@@ -53,6 +60,10 @@ class Objective:
     sampled_at: float | None = None
     """Without a ratio, the temperature of the log-probabilities that samples have, if they do: some
     are compared to the trainer's, to notice another policy in the engines."""
+    counts_skipped = True
+    """Samples without a gradient count in the mean of the loss, as in TRL and verl."""
+    skipped = BatchSize()
+    """Those samples of the current cycle. They are not sent to the trainer."""
 
     def __init__(self, temperature: float = 1.0, max_tokens: int = 1024) -> None:
         self.temperature = temperature
@@ -65,6 +76,14 @@ class Objective:
         kind = type(self)
         same = kind.log_ratio is Objective.log_ratio and kind.loss is Objective.loss
         return same and self.clip == Objective.clip
+
+    def divisor(self, trained: BatchSize, num_steps: int) -> BatchSize:
+        """What a step's loss is averaged over: its own rows, and its share of the skipped ones.
+        Without them, the steps with the least evidence would weigh most."""
+        return BatchSize(
+            rows=trained.rows + self.skipped.rows / num_steps,
+            tokens=trained.tokens + self.skipped.tokens / num_steps,
+        )
 
     def advantages(self, rewards: "Array") -> "Array":
         """Advantages of a problem's answers, [answers]; never called where all rewards are
@@ -121,6 +140,7 @@ class ReinforceRej(Objective):
     """Right against wrong answers, without problems where all are either (the same paper)."""
 
     pass_fail = True
+    counts_skipped = False
 
     def advantages(self, rewards: "Array") -> "Array":
         return 2 * rewards - 1

@@ -223,10 +223,10 @@ def pairs_per_token(config: Any) -> float:
     return 3.0 * max(512, int(config.get_text_config().hidden_size))
 
 
-def learning_rate(step: int, num_steps: int, settings: TrainSettings) -> float:
+def learning_rate(step: int, num_steps: int, settings: TrainSettings, min_warmup: int = 0) -> float:
     """The learning rate of `step`, counted from 0: linear warm-up, then the schedule. Cosine
     and linear reach 0 just after the last step."""
-    warmup = warmup_steps(num_steps, settings)
+    warmup = max(warmup_steps(num_steps, settings), min_warmup)
     if step < warmup:
         return settings.learning_rate * (step + 1) / warmup
     if settings.schedule == "constant":

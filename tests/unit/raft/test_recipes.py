@@ -1,6 +1,7 @@
 """The settings of current recipes: refills, the length penalty, truncated samples and KL."""
 
 from contextlib import nullcontext
+from unittest.mock import patch
 
 import numpy as np
 import pyarrow.parquet as pq
@@ -9,10 +10,12 @@ import pytest
 from haloforge.config.raft import RaftSettings
 from haloforge.errors import HaloforgeError, InfraError, InputError
 from haloforge.raft.advantages import overlong_penalty
+from haloforge.raft.schedule import schedule_of
 from haloforge.raft.select import select
 from haloforge.store.layout import CycleFolder
 from haloforge.store.shards import committed_keys
 from haloforge.train.objectives import DrGrpo
+from haloforge.train.settings import TrainSettings
 from haloforge.verify.settings import VerifySettings
 from tests.support.builders.raft_runs import Row, problem, write_cycle
 from tests.support.fakes.raft_stand_in import SAMPLES, beginning
@@ -109,3 +112,24 @@ def test_partial_credit_ranks_wrong_completions_and_is_reported(tmp_path, credit
 def test_partial_credit_warns_if_advantages_are_scaled(run, capsys, objective, credit, warns):
     run.go(cycles=1, **REFILLED | {"objective": objective, "partial_credit": credit})
     assert ("raft.partial_credit counts" in capsys.readouterr().err) == warns
+
+
+@pytest.mark.parametrize(
+    ("given", "groups"),
+    [({}, 28), ({"max_refills": 1}, 0), ({"objective": "reinforce-rej"}, 0)],
+)
+def test_the_trainer_is_told_of_the_groups_that_it_does_not_get(run, given, groups):
+    with patch("haloforge.raft.phases.update_policy", wraps=run.update_policy) as update:
+        run.go(**{"cycles": 1, "objective": "dapo", "problems_per_cycle": 42} | given)
+    assert update.call_args.kwargs["objective"].skipped.rows == groups * SAMPLES
+
+
+@pytest.mark.parametrize(
+    ("cycles", "ratio", "expected"),
+    [(24, 0.03, [2, 4, 6]), (6, 0.03, [3, 6, 6]), (200, 0.03, [1, 2, 3]), (24, 0, [6, 6, 6])],
+)
+def test_a_short_run_warms_up_for_more_than_one_step(cycles, ratio, expected):
+    schedule = schedule_of(RaftSettings(cycles=cycles, problems_per_cycle=4))
+    training = TrainSettings(learning_rate=6e-4, warmup_ratio=ratio, schedule="constant")
+    rates = [1e4 * schedule.training(training, cycle, 8).learning_rate for cycle in (1, 2, 3)]
+    assert rates == pytest.approx(expected)

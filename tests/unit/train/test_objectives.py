@@ -12,8 +12,10 @@ from ray import cloudpickle
 from torch.nn.functional import cross_entropy
 
 from haloforge.config import load_settings
+from haloforge.config.raft import RaftSettings
 from haloforge.errors import InfraError, InputError
 from haloforge.raft.derived import raft_objective, raft_sampling
+from haloforge.raft.select import select
 from haloforge.train.batching import Batching
 from haloforge.train.examples import encode_rows
 from haloforge.train.kl import KlPenalty
@@ -28,10 +30,12 @@ from haloforge.train.loss import (
     token_logprobs,
 )
 from haloforge.train.model import turn_off_dropout
-from haloforge.train.objectives import OBJECTIVES, find_objective
+from haloforge.train.objectives import OBJECTIVES, BatchSize, find_objective
 from haloforge.train.reading import RowReader
 from haloforge.train.settings import TrainSettings
+from haloforge.verify.settings import VerifySettings
 from tests.support.builders.adapters import random_adapter
+from tests.support.builders.raft_runs import Row, problem, write_cycle
 
 SEQUENCES = [[2, 0], [1], [3]]
 ROWS = [2, 0, 1, 3]  # in their order
@@ -185,6 +189,42 @@ def test_recipes_equal_trl_far_from_the_old_policy(name, given, config, beta, mo
     found, expected = (
         torch.cat([each.flatten() for each in torch.autograd.grad(loss, model.parameters())])
         for loss in (ours / tokens, theirs)
+    )
+    assert (found - expected).abs().max() < 1e-4 * expected.abs().max()
+
+
+@pytest.mark.parametrize("truncated", [False, True])
+@pytest.mark.parametrize(
+    ("name", "config"),
+    [
+        *((name, {}) for name in ("grpo", "dr-grpo", "rloo", "dapo")),
+        ("cispo", {"epsilon_high": 5.0}),
+        ("gspo", SEQUENCE),
+        ("maxrl", {"loss_type": "dapo"}),
+    ],
+)
+def test_groups_with_equal_rewards_count_as_in_trl(name, config, truncated, model, tmp_path):
+    """TRL gets the whole batch. Here only its one group with unequal rewards is computed."""
+    samples = Samples()
+    rows = [Row("a", n, n % 2, tokens=int(size)) for n, size in enumerate(samples.num_trained)]
+    rows += [Row(group, n, float(group == "b"), tokens=7 + n) for group in "bc" for n in range(4)]
+    rows.append(Row("c", 4, 0.0, finish="length", tokens=MAX_TOKENS))
+    write_cycle(tmp_path, 1, rows)
+    objective = OBJECTIVES[name](TEMPERATURE, MAX_TOKENS)
+    settings = RaftSettings(objective=name, problems_per_cycle=3, train_on_truncated=truncated)
+    chosen = select(tmp_path, 1, [*map(problem, "abc")], settings, VerifySettings(), 0, objective)
+    objective.skipped = BatchSize(chosen.skipped_rows, chosen.skipped_tokens)
+    size = objective.divisor(BatchSize(chosen.kept, int(samples.num_trained.sum())), num_steps=1)
+    ours = objective_sum(model, samples, SEQUENCES, objective, None, size.tokens / size.rows)
+
+    lengths = torch.tensor([row.tokens * (truncated or row.finish != "length") for row in rows])
+    others = [-torch.ones(row.tokens) for row in rows[4:]]
+    p = torch.nn.utils.rnn.pad_sequence(alone(model, samples, TEMPERATURE) + others, True)
+    mask = torch.arange(p.shape[1]) < lengths[:, None]
+    advantages = torch.tensor([*samples.weight, *[0.0] * len(others)])
+    theirs = by_trl(name, p, p.detach() * mask, mask, advantages, 1.0, **config)
+    found, expected = (
+        torch.autograd.grad(loss, model.lm_head.weight)[0] for loss in (ours / size.tokens, theirs)
     )
     assert (found - expected).abs().max() < 1e-4 * expected.abs().max()
 
