@@ -103,7 +103,7 @@ def problem_of(given: Given, entry_point: str | None = None) -> Problem:
     # A table gives each row the keys of all, and pandas arrays and NaN. In tests a null is a value.
     plain = {n: v.tolist() if hasattr(v, "tolist") else v for n, v in given.items()}
     fields = {
-        name: value if name == "tests" else without_nulls(value)
+        name: value if name in ("tests", "expected_rows") else without_nulls(value)
         for name, value in plain.items()
         if value is not None and value == value
     }

@@ -23,7 +23,14 @@ from haloforge.tasks.sft import to_chatml
 Purpose = Literal["sft", "problems"]
 _IN_TURNS = {"prompt", "messages", "prefix", "system", "stop", "answer_start", "reference"}
 _TESTS = {"judge", "tests", "num_public_tests", "test_code", "entry_point", "checker"}
-_TESTS |= {"comparison", "float_tolerance", "database", *PROJECT_FIELDS, *PATCH_FIELDS}
+_TESTS |= {
+    "comparison",
+    "float_tolerance",
+    "database",
+    "expected_rows",
+    *PROJECT_FIELDS,
+    *PATCH_FIELDS,
+}
 MOST_BESIDE = 2**16
 """Characters of a problem whose tests an SFT row carries: some have megabytes, and many answers."""
 

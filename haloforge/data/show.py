@@ -151,7 +151,7 @@ def num_tests(row: dict[str, Any]) -> int:
     if tests:
         return len(tests) if isinstance(tests, list) else 1
     if not isinstance(code, str) or not code.strip():
-        return 0
+        return int(row.get("expected_rows") is not None)
     try:
         return max(1, len(asserts_of(code)))
     except ValueError:

@@ -100,7 +100,8 @@ class Problem(Row):
     sandbox, and `run_skipped` also runs those that the project has turned off.
     A Python problem may have `test_code` instead. Judge `sql` runs the completion on `database`, a
     SQLite file or a script. Its `comparison` can be that of `spider` or `bird`, and benchmarks set
-    it to `sql_benchmark`. `environment` names prepared libraries, in place of those in
+    it to `sql_benchmark`. Without a reference query, the completion must return `expected_rows`.
+    `environment` names prepared libraries, in place of those in
     `verify.environment`. `metadata` is any JSON; only custom verifiers read it.
 
     Judge `patch` applies the completion's edits to the project, which is taken at `commit` of its
@@ -156,6 +157,7 @@ class Problem(Row):
     hidden_files: dict[str, str] = {}
     fail_to_pass: list[str] = []
     pass_to_pass: list[str] = []
+    expected_rows: list[list[int | float | str | None]] | None = None
 
     @model_validator(mode="before")
     @classmethod
@@ -219,11 +221,21 @@ class Problem(Row):
 
     @model_validator(mode="after")
     def _check_sql(self) -> "Problem":
+        has_rows = self.expected_rows is not None
         if self.judge != "sql":
             if self.database:
                 raise ValueError(f"'database' is for judge sql, not {self.judge}")
-        elif not (self.database and self.test_code and self.language == "sql"):
-            raise ValueError("judge 'sql' needs a 'database', and a query in 'reference'")
+        elif not (self.database and self.language == "sql" and (self.test_code or has_rows)):
+            raise ValueError(
+                "judge 'sql' needs a 'database', and a query in 'reference' or its 'expected_rows'"
+            )
+        if has_rows:
+            if self.judge != "sql" or self.test_code:
+                raise ValueError("'expected_rows' is for judge sql without a reference query")
+            if self.sql_benchmark or self.comparison != "whitespace":
+                raise ValueError("the rules of Spider and BIRD need a query, not 'expected_rows'")
+            if len({*map(len, self.expected_rows or ())}) > 1:
+                raise ValueError("'expected_rows': expected equally many values in each row")
         return self
 
     @model_validator(mode="after")

@@ -4,13 +4,14 @@ import json
 import os
 import re
 import shlex
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
 from haloforge.errors import InputError
 from haloforge.schema import PATCH_FIELDS, PROJECT_FIELDS
 from haloforge.store.storage import apart, within
+from haloforge.tasks.literals import unpacked
 from haloforge.verify.answer_files import as_completion
 from haloforge.verify.kinds import judge_named
 from haloforge.verify.project.archives import is_archive
@@ -20,7 +21,7 @@ from haloforge.verify.sql.databases import is_script, schema_of
 
 _OWN = {
     "project": {"project", "files", "placeholder", "function", "permissions"},
-    "sql": {"database"},
+    "sql": {"database", "expected_rows"},
     "patch": {"project", "files", "function", "permissions", *PATCH_FIELDS},
 }
 COMMON_WORDS = frozenset({"environment", "metadata"}.union(*_OWN.values()))
@@ -66,15 +67,19 @@ def with_query_as_reference(row: dict[str, Any]) -> dict[str, Any]:
     """A row with a `database`, whose query is moved to `reference` from a column such as `sql`."""
     if row.get("reference") or implied_judge(row) != "sql":
         return row
-    if not (name := next((n for n in QUERY_COLUMNS if isinstance(row.get(n), str)), None)):
+    name = next((n for n in QUERY_COLUMNS if isinstance(row.get(n), str)), None)
+    if not name and "expected_rows" not in row:
         return row
-    names = {name: "reference", **({} if "prompt" in row else {"question": "prompt"})}
+    names = {} if "prompt" in row else {"question": "prompt"}
+    names |= {name: "reference"} if name else {}
     return {names.get(key, key): value for key, value in row.items() if key != "reference"}
 
 
 def foreign_columns(row: Mapping[str, Any]) -> set[str]:
     """The columns with the name of a field that the row's judge does not read."""
     names = (COMMON_WORDS - {"metadata"} - _OWN.get(implied_judge(row) or "", set())) & row.keys()
+    if row.get("reference") or row.get("test_code"):  # a query tells more than its result
+        names |= row.keys() & {"expected_rows"}
     return {name for name in names if name != "environment" or not isinstance(row[name], str)}
 
 
@@ -133,7 +138,29 @@ def _with_database(row: dict[str, Any], place: str) -> dict[str, Any]:
     database = row["database"] if is_script(row["database"]) else _located(row["database"], place)
     schema = schema_of(database)
     shown = f"The SQLite database has this schema:\n\n```sql\n{schema}\n```\n\n"
+    if "expected_rows" in row:
+        row = {**row, "expected_rows": _as_rows(row["expected_rows"])}
     return _asking({**row, "database": database}, schema, before=shown)
+
+
+def _as_rows(value: Any) -> list[list[Any]] | None:
+    """Rows from a list of them, one column or one value. A cell may have a list as text."""
+    if value is None or (isinstance(value, str) and not value):
+        return None
+    if isinstance(value, str) and value.lstrip().startswith("["):
+        value = unpacked(value)
+        if not isinstance(value, list):
+            raise InputError(
+                f"field 'expected_rows': expected a list, found {value!r:.40}; a text that begins "
+                "with a bracket must be inside a JSON list"
+            )
+    rows = []
+    for each in value if isinstance(value, list | tuple) else [value]:
+        cells = each.values() if isinstance(each, dict) else each
+        rows.append(
+            [*cells] if isinstance(cells, Iterable) and not isinstance(cells, str) else [cells]
+        )
+    return rows
 
 
 def _with_project(row: dict[str, Any], place: str) -> dict[str, Any]:

@@ -103,6 +103,7 @@ def _read(
             by_prompt[key] = _with_own_id(problem, ids, place)
         else:
             same = (first.tests, first.test_code) == (problem.tests, problem.test_code)
+            same &= first.expected_rows == problem.expected_rows
             lost = "" if same else ", and its other tests are not used"
             notes.leave_out(place, f"an earlier row has its prompt and language{lost}")
     notes.tell(len(by_prompt))

@@ -41,7 +41,14 @@ if TYPE_CHECKING:
 
 ATTEMPTS = 2
 DIAGNOSTICS_BYTES = 4096
-_ATTACHED = {*PROJECT_FIELDS, *PATCH_FIELDS, "database", "environment", "reference"}
+_ATTACHED = {
+    *PROJECT_FIELDS,
+    *PATCH_FIELDS,
+    "database",
+    "environment",
+    "reference",
+    "expected_rows",
+}
 _JUDGED = vars(Judgement(Outcome.NO_CODE)).keys() & Verdict.model_fields.keys()
 
 

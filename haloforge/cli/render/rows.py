@@ -124,7 +124,7 @@ def _print_tests(console: Console, row: dict[str, Any]) -> None:
         _line(console, " -> ".join(sides))
     hidden, what = number - _SHOWN_TESTS, "more"
     if not tests:
-        lines = str(row["test_code"]).strip().split("\n")
+        lines = str(row.get("test_code") or row["expected_rows"]).strip().split("\n")
         _line(console, _highlighted(visible("\n".join(lines[:_CODE_LINES])), "python"))
         hidden, what = len(lines) - _CODE_LINES, "more lines"
     if hidden > 0:

@@ -20,6 +20,7 @@ from haloforge.verify.workplaces import Workplace
 JUDGED_BY = {
     *("judge", "tests", "limits", "comparison", "float_tolerance", "checker"),
     *("test_code", "entry_point", "ignore_case", "database", *PROJECT_FIELDS, *PATCH_FIELDS),
+    "expected_rows",
 }
 """The fields of a problem that affect a judgement."""
 _WITHOUT_EFFECT = {*FLEET, "cache", "raw", "verifier", "environment"}

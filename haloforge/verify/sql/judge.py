@@ -16,7 +16,7 @@ from haloforge.verify.settings import VerifySettings
 from haloforge.verify.snapshots import here
 from haloforge.verify.sql import query as in_sandbox
 from haloforge.verify.sql.databases import FILE, address_of, is_script
-from haloforge.verify.sql.rules import RULES, Reward, Rule
+from haloforge.verify.sql.rules import RULES, ExpectedRows, Reward, Rule
 from haloforge.verify.sql.running import Runner, Source, tables_of
 from haloforge.verify.sql.tables import DIGITS as DIGITS
 from haloforge.verify.sql.tables import Table as Table
@@ -41,19 +41,21 @@ def runner_for(problem: Problem, sandbox: Sandbox, settings: VerifySettings) -> 
 def judge_sql(
     query: str, problem: Problem, sandbox: Sandbox, settings: VerifySettings
 ) -> Judgement:
-    """Passes `query` if it returns the reference's rows, by the problem's rule. Raises
+    """Passes `query` if it returns the expected rows, by the problem's rule. Raises
     ProblemFaultError if the reference fails, or if the reward cannot tell a constant from it."""
-    assert problem.test_code
     runner = runner_for(problem, sandbox, settings)
     limits = runner.limits
-    rule = _rule(problem.comparison, problem.test_code, runner)
+    if problem.test_code:
+        rule = _rule(problem.comparison, problem.test_code, runner)
+    else:
+        rule = ExpectedRows(problem.expected_rows or (), runner)
     result = rule.run(query)
     tables = tables_of(result) if result.clean else []
     outcome, reason = failure(result) or (Outcome.PASSED, "")
     if outcome is Outcome.RUNTIME_ERROR and result.stderr:
         reason = result.stderr.decode(errors="replace").strip()
         outcome = Outcome.COMPILE_ERROR if result.exit_code == in_sandbox.INVALID else outcome
-    elif result.clean and (reason := rule.difference(tables)):
+    elif result.clean and (reason := rule.fault(query, tables)):
         outcome = Outcome.WRONG_ANSWER
     return Judgement(
         outcome,

@@ -38,13 +38,16 @@ _READS_CLOCK = r"""(?i)['"]now['"]|current_|(?:date|time|day|epoch)\s*\(\s*(?:'[
 _encode = json.JSONEncoder(default=lambda blob: f"\0{blob.hex()}").encode
 
 
-def restrict(database: sqlite3.Connection) -> set[str]:
-    """Allows only reading. Returns a set that gets the tables which queries then read."""
+def restrict(database: sqlite3.Connection, columns: "set[str] | None" = None) -> set[str]:
+    """Allows only reading. Returns a set that gets the tables which queries then read. The
+    names of their columns are added to `columns`."""
     tables = set()
 
-    def authorize(action: int, name: "str | None", *_: object) -> int:
+    def authorize(action: int, name: "str | None", column: "str | None", *_: object) -> int:
         if action == sqlite3.SQLITE_READ:
             tables.add(str(name).lower())
+            if columns is not None:
+                columns.add(str(column).lower())
         # The first use of a table-valued function, such as json_each, asks to update the schema.
         for_function = action == sqlite3.SQLITE_UPDATE and name == "sqlite_master"
         describes = action == sqlite3.SQLITE_PRAGMA and name in _READING_PRAGMAS
@@ -90,7 +93,9 @@ def main() -> int:
         if now and any(re.search(_READS_CLOCK, text) for (text,) in [(query,), *views]):
             stop_clock(database, now)
         database.set_progress_handler(lambda: 1, max_steps)
-        tables, started = restrict(database), list[str]()
+        columns: set[str] = set()
+        tables = restrict(database, columns)
+        started: list[str] = []
         database.set_trace_callback(started.append)
         try:
             rows = database.execute(query)
@@ -99,7 +104,8 @@ def main() -> int:
             for row in islice(rows, max_rows):
                 print(_encode(row))
             names = [column[0] for column in rows.description]
-            print(_encode({"columns": len(names), "tables": sorted(tables), "names": names}))
+            read = {"tables": sorted(tables), "read_columns": sorted(columns)}
+            print(_encode({"columns": len(names), "names": names, **read}))
         except (sqlite3.Error, sqlite3.Warning, ValueError) as error:
             if position:
                 print(_encode({"error": str(error)[:200]}))

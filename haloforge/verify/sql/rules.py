@@ -7,7 +7,7 @@ from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import Sequence
 
-from haloforge.errors import CONSTANT_RESULT, ProblemFaultError
+from haloforge.errors import AT_FAULT, CONSTANT_RESULT, ProblemFaultError
 from haloforge.languages import sql_clauses as clauses
 from haloforge.verify.process import RunResult
 from haloforge.verify.sql.running import Runner, tables_of
@@ -16,6 +16,7 @@ from haloforge.verify.sql.tables import Ranking, Row, Table, fits
 _TIED_ROWS = 1000
 """How far a tie is followed beyond the reference's LIMIT."""
 _OTHER_ROWS = "returned other rows than expected"
+_NUMBER = re.compile(r"-?(?:0|[1-9]\d{0,18})(\.\d+)?", re.ASCII)
 _NO_DATA = ("sqlite_", "pragma_", "json_")
 
 
@@ -40,6 +41,10 @@ class Rule(ABC):
     @abstractmethod
     def difference(self, found: Sequence[Table]) -> str:
         """How the results of `run` are wrong, without the expected values. Empty if right."""
+
+    def fault(self, query: str, found: Sequence[Table]) -> str:
+        """Why a query with these results is wrong. It is empty if the query is right."""
+        return self.difference(found)
 
 
 class Bird(Rule):
@@ -148,6 +153,45 @@ class Reward(Rule):
         except ProblemFaultError:  # the wider query exceeds a limit, but the reference is sound
             return self._plain
         return [Ranking.with_ties(rising, falling, window) for rising, falling in pairs]
+
+
+class ExpectedRows(Rule):
+    """Compares with known rows, in any order of rows and columns. Without a reference there are no
+    variations, so the query's text must show that it reads its result."""
+
+    def __init__(self, rows: Sequence[Sequence[object]], runner: Runner) -> None:
+        if not (rows and rows[0]):
+            raise ProblemFaultError(
+                f"{AT_FAULT}expected rows are empty, as those of most wrong queries are"
+            )
+        self._runner = runner
+        self._variations = ()
+        self._expected = [_untyped(Table(len(rows[0]), [*map(tuple, rows)]))]
+        self._output_kb = 2 * len(ascii(rows)) // 1024
+
+    def difference(self, found: Sequence[Table]) -> str:
+        table = _untyped(found[0])
+        [expected] = self._expected
+        ranking = Ranking.of(expected.rows, is_ordered=False)
+        return _other_size(table, expected) or (
+            "" if fits([(table.rows, ranking)]) else _OTHER_ROWS
+        )
+
+    def fault(self, query: str, found: Sequence[Table]) -> str:
+        from haloforge.verify.sql.constants import constant_fault  # sqlglot is slow to import
+
+        tables = [name for name in found[0].reads if not name.startswith(_NO_DATA)]
+        return self.difference(found) or constant_fault(query, tables, found[0].read_columns)
+
+
+def _untyped(table: Table) -> Table:
+    """A CSV cell has no type, so a text that is a number counts as that number."""
+
+    def value(cell: object) -> object:
+        number = _NUMBER.fullmatch(cell) if isinstance(cell, str) else None
+        return (float if number[1] else int)(number[0]) if number else cell
+
+    return table._replace(rows=[tuple(map(value, row)) for row in table.rows]).rounded()
 
 
 RULES: dict[str, type[Rule]] = {"spider": Spider, "bird": Bird}

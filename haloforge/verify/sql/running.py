@@ -92,6 +92,13 @@ def tables_of(result: RunResult) -> list[Table]:
         if "error" in line:
             tables.append(Table(0, [], error=line["error"]))
         else:
-            tables.append(Table(line["columns"], rows, tuple(line["tables"])))
+            tables.append(
+                Table(
+                    line["columns"],
+                    rows,
+                    tuple(line["tables"]),
+                    read_columns=tuple(line["read_columns"]),
+                )
+            )
         rows = []
     return tables

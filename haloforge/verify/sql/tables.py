@@ -20,6 +20,7 @@ class Table(NamedTuple):
     rows: list[Row]
     reads: tuple[str, ...] = ()
     error: str = ""
+    read_columns: tuple[str, ...] = ()
 
     def rounded(self) -> "Table":
         return self._replace(rows=[tuple(map(_rounded, row)) for row in self.rows])

@@ -1,0 +1,111 @@
+"""Tells a query that looks its result up from one that states it."""
+
+from collections.abc import Collection
+from functools import cache
+from typing import Any
+
+import sqlglot
+from sqlglot import exp
+
+MAX_CHARACTERS = 10_000
+"""The limit of a query that is parsed here, outside the sandbox."""
+
+
+def constant_fault(query: str, tables: Collection[str], columns: Collection[str]) -> str:
+    """Why the values that `query` returns may not come from the database. It is empty if they do.
+    `tables` and `columns` are those that SQLite has read for it, in lower case."""
+    if not tables:
+        return "reads no table"
+    if len(query) > MAX_CHARACTERS:
+        return f"has more than {MAX_CHARACTERS:,} characters, so it is not checked for constants"
+    try:
+        tree = sqlglot.parse(query, read="sqlite")[0]
+        is_read = _Origins(tree, tables, columns).returns_data(tree, "*")
+    except (sqlglot.errors.SqlglotError, RecursionError):
+        return "cannot be parsed, so it is not checked for constants"
+    return "" if is_read else "states its result as a constant instead of reading it"
+
+
+class _Origins:
+    """Follows values back through subqueries and common table expressions."""
+
+    def __init__(self, tree: Any, tables: Collection[str], columns: Collection[str]) -> None:
+        self._tables = tables
+        self._columns = columns
+        self._named = {each.alias.lower(): each for each in tree.find_all(exp.CTE)}
+        self._entered: set[str] = set()
+        self.returns_data = cache(self._returns_data)
+
+    def _returns_data(self, source: Any, name: str) -> bool:
+        """Whether the column `name` of a query or a table has data. For `*`, any column counts."""
+        if isinstance(source, exp.Table):
+            return self._table_has(source.name.lower(), name)
+        if isinstance(source, exp.Union):
+            return self.returns_data(source.this, name) and self.returns_data(
+                source.expression, "*"
+            )
+        if isinstance(source, exp.Subquery | exp.Except | exp.Intersect):
+            return self.returns_data(source.this, name)
+        if not isinstance(source, exp.Select):
+            return False
+        return any(
+            self._reads(source, name) if each.is_star else self._depends(each, source)
+            for each in source.expressions
+            if each.is_star or name in ("*", each.alias_or_name.lower())
+        )
+
+    def _table_has(self, table: str, name: str) -> bool:
+        if table not in self._named:  # SQLite reads an unknown name in double quotes as a text
+            return table in self._tables and (name in ("*", "rowid") or name in self._columns)
+        if table in self._entered:  # a recursion is decided by its first part
+            return True
+        definition = self._named[table]
+        self._entered.add(table)
+        found = self.returns_data(definition.this, "*" if definition.alias_column_names else name)
+        self._entered.remove(table)
+        return found
+
+    def _depends(self, node: Any, select: exp.Select, is_counted: bool = False) -> bool:
+        """Whether an expression's value depends on data. A column that WHERE sets equal to a
+        literal only repeats it, unless its rows are counted or summed."""
+        if isinstance(node, exp.Exists):
+            return self._has_rows(node.this)
+        if isinstance(node, exp.Query):
+            return self.returns_data(node, "*")
+        if isinstance(node, exp.Count | exp.Window):
+            return self._has_rows(select)
+        if isinstance(node, exp.Column):
+            is_free = is_counted or not self._is_fixed(node, select)
+            return is_free and self._reads(select, node.name.lower())
+        is_counted |= isinstance(node, exp.Sum)
+        return any(self._depends(each, select, is_counted) for each in node.iter_expressions())
+
+    def _reads(self, select: exp.Select, name: str) -> bool:
+        clauses = (
+            each for each in select.iter_expressions() if isinstance(each, exp.From | exp.Join)
+        )
+        return any(self.returns_data(each.this, name) for each in clauses)
+
+    def _has_rows(self, query: Any) -> bool:
+        """Whether the number of a query's rows can depend on a table."""
+        names = {each.name.lower() for each in query.find_all(exp.Table)}
+        return not names.isdisjoint({*self._tables, *self._named})
+
+    def _is_fixed(self, column: exp.Column, select: exp.Select) -> bool:
+        where = select.args.get("where")
+        condition = where.this.unnest() if where else None
+        for each in condition.flatten() if isinstance(condition, exp.And) else [condition]:
+            if isinstance(each, exp.EQ | exp.In):
+                unknown = [side for side in each.iter_expressions() if not self._is_literal(side)]
+                has_one_value = len([*each.iter_expressions()]) == 2
+                if has_one_value and [side.sql().lower() for side in unknown] == [
+                    column.sql().lower()
+                ]:
+                    return True
+        return False
+
+    def _is_literal(self, node: Any) -> bool:
+        is_quoted = isinstance(node, exp.Column) and node.this.args.get("quoted")
+        return isinstance(node, exp.Literal) or bool(
+            is_quoted and node.name.lower() not in self._columns
+        )
