@@ -162,7 +162,7 @@ class _Editor:
         except MismatchError:
             if block.path and not block.is_command:
                 path = draft.resolve(block.path)
-                if not (draft.is_changed(path) or path in draft.restored):
+                if not (draft.is_changed(path) or draft.is_restored(path)):
                     raise
             elif not draft.changes and not block.is_command:
                 raise

@@ -2,8 +2,11 @@
 
 import re
 
+from haloforge.verify.edits.draft import LimitError
 from haloforge.verify.edits.lines import lines_of
 
+_MAX_READS = 10_000_000
+"""Readers look ahead and go back, which a hostile text could make quadratic."""
 _MARGIN = re.compile(r"(?:[ \t]*+> )*+[ \t]*")
 
 
@@ -14,8 +17,7 @@ class Cursor:
         self._lines = lines_of(text if text.endswith("\n") else f"{text}\n")
         self._has_crlf = False
         self.index = 0
-        self.furthest = 0
-        """The highest index so far. Lines are read again if a block does not end as expected."""
+        self._reads_left = _MAX_READS
         self.margin = ""
         self.is_fenced = False
         """Whether it is in a code block that holds edits."""
@@ -41,7 +43,10 @@ class Cursor:
         self._has_crlf = line.endswith("\r\n")
 
     def exact(self, ahead: int = 0) -> str:
-        """A line with its own line end. It is empty after the last one."""
+        """A line with its own line end. It is empty after the last one. Raises LimitError."""
+        self._reads_left -= 1
+        if self._reads_left < 0:
+            raise LimitError(f"reading it goes through more than {_MAX_READS:,} lines in all")
         if self.index + ahead >= len(self._lines):
             return ""
         line = self._lines[self.index + ahead]
@@ -56,5 +61,4 @@ class Cursor:
     def take(self) -> str:
         line = self.peek()
         self.index += 1
-        self.furthest = max(self.furthest, self.index)
         return line

@@ -1,7 +1,7 @@
 """A project's files with the edits so far. Edits are hostile, so nothing here touches a disk."""
 
 import re
-from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from functools import cached_property
 
@@ -40,17 +40,17 @@ class MismatchError(EditError):
 
 class Draft:
     """`shown` are the files that an edit may name by the end of their path, or not at all. A text
-    in `files` is the target of a link. The judge undoes changes to `restored` paths."""
+    in `files` is the target of a link. The judge undoes the changes to a path that `is_restored`."""
 
     def __init__(
         self,
         files: Mapping[str, bytes | str],
         shown: Sequence[str] = (),
-        restored: Container[str] = (),
+        is_restored: Callable[[str], bool] = lambda _: False,
     ) -> None:
         self.files = files
         self.shown = shown
-        self.restored = restored
+        self.is_restored = is_restored
         self._written: Changes = {}
         self._folders: set[str] = set()
         self._searched = 0

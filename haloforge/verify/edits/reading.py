@@ -24,8 +24,6 @@ from haloforge.verify.toolchains import language_of
 
 MAX_EDITS = 2000
 MAX_REWRITES = 100
-_READING_COST = 30
-"""Reading a line takes about as long as searching this many."""
 _COMMENT = re.compile(r"\s*(?:#+|//|/\*|--|<!--) ")
 _BARE_PYTHON = re.compile(r"\s*(?:@\w|(?:async )?def \w|class \w|import \w|from \S+ import )")
 _MAIL = re.compile(r"\s*(?:From|commit) [0-9a-f]{40}\s")
@@ -129,7 +127,6 @@ class _EditReader:
 
     def _syntax(self) -> EditSyntax | None:
         """The format of the edit that begins at the cursor."""
-        self._draft.count_search(_READING_COST)
         self._cursor.align()
         return next((each for each in _SYNTAXES if each.begins(self._cursor)), None)
 
@@ -155,7 +152,6 @@ class _EditReader:
         start = cursor.index
         block = read_block(cursor, fence, path)
         end = cursor.index
-        self._draft.count_search(cursor.furthest - start)
         cursor.is_fenced = self._holds_edits(range(start, end), path or labels.announced)
         cursor.index = start if cursor.is_fenced else end
         if not cursor.is_fenced:

@@ -140,7 +140,7 @@ class Rewrite:
         text, effect, notes = found
         if is_quote and effect != Effect.QUOTES:
             effect = self._effect_of_excerpt(old) if text == code else Effect.QUOTES
-        elif effect == Effect.ADDS and self.path:
+        elif effect in (Effect.ADDS, Effect.MAY_REPLACE) and self.path:
             effect = Effect.REPLACES
         return Proposal(path, self.code if text == code else text, Effect(effect), notes)
 

@@ -81,7 +81,9 @@ class PatchedProject(Project):
 
     def draft(self, edits: str) -> Draft:
         """The same changes, with notes on all that the tests will not see. Raises EditError."""
-        draft = Draft(self._tree, self._problem.solution_files, restored=self._protected)
+        draft = Draft(
+            self._tree, self._problem.solution_files, is_restored=self._protected.__contains__
+        )
         changes = edited_draft(edits, draft, self._problem.function, self.parser).changes
         kept = {path: new for path, new in changes.items() if path not in self._protected}
         check_folders(self._tree, kept)  # a restored file may be in the way of a new folder

@@ -28,9 +28,13 @@ from haloforge.verify.splicing.functions import (
     used_names,
 )
 from haloforge.verify.splicing.merging import Merge, is_main_guard, with_aliases
-from haloforge.verify.splicing.source import MAX_CHARACTERS, NoFunctionError, PythonSource
+from haloforge.verify.splicing.source import (
+    MAX_CHARACTERS,
+    MAX_DEFINITIONS,
+    NoFunctionError,
+    PythonSource,
+)
 
-_MAX_DEFINITIONS = 500
 _NO_PLACE = "the code block replaces none of its definitions"
 
 
@@ -69,7 +73,7 @@ def merged(text: str, code: str, function: str | None, is_labelled: bool) -> str
         if str(error) == _NO_PLACE:
             return None
         raise
-    return None if result.effect is Effect.ADDS else result.text
+    return None if result.effect in (Effect.ADDS, Effect.MAY_REPLACE) else result.text
 
 
 def effect_of(
@@ -91,8 +95,8 @@ def effect_of(
             is_same = text != original and _is_same_program(code, original)
             is_same |= len(source.statements) == 1 and code in text
             return Merged(code, Effect.QUOTES if is_same else Effect.REPLACES)
-        if len(code) > MAX_CHARACTERS or _size(source.statements) > _MAX_DEFINITIONS:
-            limit = f"{MAX_CHARACTERS:,} characters and {_MAX_DEFINITIONS} definitions"
+        if len(code) > MAX_CHARACTERS or _size(source.statements) > MAX_DEFINITIONS:
+            limit = f"{MAX_CHARACTERS:,} characters and {MAX_DEFINITIONS} definitions"
             raise NoFunctionError(f"a part of a file may have at most {limit}")
         return _with_part(source, text, original, function)
     except UNPARSED as error:
@@ -204,7 +208,7 @@ def _with_part(source: PythonSource, text: str, original: str, function: str | N
         return Merged(result, Effect.SUPPLIES)
     if not has_definitions and not all(name.isupper() for name in names - _imported(statements)):
         raise NoFunctionError(_NO_PLACE)  # a line from the body of a function
-    return Merged(result, Effect.ADDS)
+    return Merged(result, Effect.ADDS if names else Effect.MAY_REPLACE)
 
 
 def _examples(new: Sequence[ast.stmt], old: Sequence[ast.stmt]) -> list[ast.stmt]:
@@ -265,6 +269,8 @@ def _imported(statements: Sequence[ast.stmt]) -> set[str]:
 
 def _is_fragment(statement: ast.stmt) -> bool:
     """Whether it can only be a line of a function, or a value that was printed."""
+    if isinstance(statement, ast.Raise):
+        return True
     if isinstance(statement, ast.Expr) and not isinstance(statement.value, ast.Call | ast.Constant):
         return True
     return any(isinstance(each, ast.Return | ast.Yield | ast.Await) for each in in_scope(statement))

@@ -8,7 +8,8 @@ from dataclasses import dataclass, field
 from haloforge.verify.splicing.functions import docstrings, first_line, parsed
 
 MAX_CHARACTERS = 200_000
-"""The limit of code that is merged into a file, which happens outside the sandbox."""
+MAX_DEFINITIONS = 500
+"""The limits of code that is merged into a file, which happens outside the sandbox."""
 _IMPORTS = re.compile(r"(?:(?:(?:import|from) .*|#.*|[ \t]*)\n)*")
 
 

@@ -27,7 +27,12 @@ from haloforge.verify.splicing.functions import (
     used_names,
 )
 from haloforge.verify.splicing.merging import Merge, is_future, with_aliases
-from haloforge.verify.splicing.source import MAX_CHARACTERS, NoFunctionError, PythonSource
+from haloforge.verify.splicing.source import (
+    MAX_CHARACTERS,
+    MAX_DEFINITIONS,
+    NoFunctionError,
+    PythonSource,
+)
 
 _ENCODING = re.compile(r"(?m)^([ \t\f]*#.*?coding[:=][ \t]*)[-\w.]+")
 
@@ -51,6 +56,8 @@ def with_function(text: str, function: str, code: str) -> str:
     owner = old.classes[-1] if old.classes else None
     try:
         answer = _read(code, old.node, owner.name if owner else None)
+        if sum(map(_defines, (*answer.helpers, *answer.methods))) > MAX_DEFINITIONS:
+            raise NoFunctionError(f"a function may come with at most {MAX_DEFINITIONS} definitions")
         members = names_of(owner.body if owner else ())
         methods = [each for each in answer.methods if not bound_names(each) & members]
         node = _definition(old.node, answer, module)

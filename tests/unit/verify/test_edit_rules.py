@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from haloforge.verify.edits import draft
+from haloforge.verify.edits import cursor, draft
 from haloforge.verify.edits.completions import changes_of, edited_draft
 from haloforge.verify.edits.diffs import diff_of
 from haloforge.verify.edits.draft import Draft, EditError
@@ -66,6 +66,7 @@ EXPLANATIONS = {
     "an example": code("from bake.oven import heat\nSTEP = 1\nprint(heat(1))\n"),
     "an example in a function": code("def main():\n    print(heat(1))\n\nmain()\n"),
     "a setting": code("STEP = 1\n", "For example:"),
+    "a statement": code("raise ValueError\n") + code("help(heat)\n"),
     "a session": code(">>> heat(1)\n6\n"),
     "a command": code("python -m pytest tests\n", "Run `tests/test_oven.py`:", "bash"),
     "output": code("[1, 2, 3]\n", "It prints:", "") + code("[1, 2, 3]\n", "", "json"),
@@ -311,3 +312,9 @@ def test_the_work_of_all_edits_together_is_limited(monkeypatch):
     monkeypatch.setattr(draft, "MAX_SEARCHED_LINES", 1000)
     with pytest.raises(EditError, match="more than 1,000 lines"):
         texts(replace("bake/oven.py", "STEP = 5", "STEP = 5") * 100)
+
+
+def test_hunks_that_each_look_ahead_to_the_end_are_limited(monkeypatch):
+    monkeypatch.setattr(cursor, "_MAX_READS", 10_000)
+    with pytest.raises(EditError, match="reading it goes through more than"):
+        texts("".join(f"{' ' * margin}@@\n" for margin in range(200)))
