@@ -37,9 +37,7 @@ class ToolReplies(Replies):
         moved = None
         for at, following in zip(positions, [*positions[1:], len(messages)], strict=True):
             turn = messages[at]
-            context = [*history[:-1], history[-1] | {"content": SENTINEL}]
-            if CALLS in context[-1]:
-                raise ValueError(f"turn {at}: expected the result of its tool call after it")
+            context = [*history[:-1], _marked(history[-1])]
             is_last = following == len(messages)
             later = _continued(turn) if is_last else messages[at + 1 : following]
             history = [*self._before(at), _stand_in(turn), *later]
@@ -131,6 +129,11 @@ class ToolReplies(Replies):
         return continuation(opening, tagged + text)
 
 
+def _marked(turn: Message) -> Message:
+    """The turn before a reply with a marker. A call has it in its arguments."""
+    return _stand_in(turn) if CALLS in turn else turn | {"content": SENTINEL}
+
+
 def _stand_in(turn: Message) -> Message:
     if CALLS not in turn:
         return {"role": "assistant", "content": SENTINEL}
@@ -173,6 +176,9 @@ def _dropped(part: str) -> ValueError:
 def require_tools(tokenizer: "PreTrainedTokenizerBase", messages: list[Message]) -> None:
     """Raises ValueError if the template leaves out a part of the conversation's use of tools."""
     whole = render(tokenizer, messages, generation_prompt=False)
+    for marker in (SENTINEL, _TEXT):
+        if marker in whole:
+            raise ValueError(f"a conversation with tools cannot contain the word {marker!r}")
     others = {
         "tool calls": without(messages, CALLS),
         "parallel tool calls": with_first_calls(messages),

@@ -72,6 +72,11 @@ def test_a_turn_may_begin_otherwise_than_its_prompt(lead, opening, expected):
     assert expected in encoded_texts(tokenizer, CONVERSATIONS["calls"])[0]
 
 
+def test_replies_may_follow_each_other_as_format_4_prepared_them():
+    messages = [asks(1), says(1), step(2)[0], *step(3), says(4)]
+    assert check(real("qwen2_5"), messages) == "equal"
+
+
 def test_text_that_a_template_drops_is_refused():
     with pytest.raises(ValueError, match=r"drops its text beside a tool call \(turn 2\)"):
         encoded_texts(real("llama3_1"), CONVERSATIONS["text"])
