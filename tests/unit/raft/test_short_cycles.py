@@ -61,7 +61,7 @@ def test_the_optimizer_and_the_schedule_run_over_the_cycles(run):
     run.go(cycles=6, problems_per_cycle=2)
     assert [sampled(run, n) for n in range(1, 7)] == [*map(set, taken(NAMES, 2, 0, range(1, 7)))]
     one_training = TrainSettings(learning_rate=5e-5)
-    rates = [learning_rate(step, 6, one_training) for step in range(6)]
+    rates = [learning_rate(step, 6, one_training, min_warmup=2) for step in range(6)]
     assert [each.rate for each in run.trained] == [r["learning_rate"] for r in run.records] == rates
     states = [CycleFolder(run.output, n).samples / OPTIMIZER for n in range(1, 7)]
     assert [each.optimizer for each in run.trained] == [None, *states[:5]]
