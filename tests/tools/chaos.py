@@ -8,6 +8,7 @@ changed or lost shows.
 `python -m tests.tools.chaos [RUNS]` (`make chaos`) kills each part of one run, then of RUNS others
 (20) a random part at a random moment; half of those have `raft.overlap`. It exits with 1 where a
 run does not end with the right set, which `tests/tools/right_set.py` works out.
+`python -m tests.tools.chaos RUNS SEED FIRST` continues a stopped series at the run number FIRST.
 """
 
 import json
@@ -294,17 +295,19 @@ def kill_each(place, model, cluster, draw):
     print(f"one run that lost every part: run again {again} times, right set", flush=True)
 
 
-def main(runs=20, seed=0):
+def main(runs=20, seed=0, first=0):
     """The runs, one after the other, half of them on vLLM; a line for each. One in which the moment
     came when the work was over, or when there was nothing to kill, is drawn again, and not
     counted."""
-    draw = random.Random(seed)
-    number = failed = 0
+    draw = random.Random(seed + 1000 * first)
+    number = skipped = max(0, first - 1)
+    failed = 0
     whole = True
     with tempfile.TemporaryDirectory() as folder, two_nodes() as cluster:
         model = make_tiny_model(Path(folder) / "tiny")
         try:
-            kill_each(Path(folder) / "each", model, cluster, random.Random(seed))
+            if not first:
+                kill_each(Path(folder) / "each", model, cluster, random.Random(seed))
         except FAILURES:
             whole = False
             log = (Path(folder) / "each" / "chaos" / "driver.log").read_text()
@@ -343,7 +346,7 @@ def main(runs=20, seed=0):
                 if late:
                     continue
             number += 1
-    print(f"{runs - failed} of {runs} ended with the right set")
+    print(f"{runs - skipped - failed} of {runs - skipped} ended with the right set")
     sys.exit(not whole or failed > 0)
 
 
