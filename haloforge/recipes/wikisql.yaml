@@ -1,0 +1,45 @@
+# SmolLM2-135M-Instruct learns text to SQL from 64 queries, and then from 2,400 questions of which
+# only the answers are known. The data is a subset of WikiSQL with a split of its own, so its scores
+# are not comparable with the leaderboard. The values below are not tuned. In a clone of haloforge:
+#
+#   git clone https://github.com/jkkummerfeld/text2sql-data
+#   git clone https://github.com/wenhuchen/Table-Fact-Checking
+#   python jobs/examples/wikisql_problems.py text2sql-data Table-Fact-Checking wikisql
+#   halo-forge pipeline --config recipe/wikisql --control
+model: HuggingFaceTB/SmolLM2-135M-Instruct
+output: runs/wikisql
+system: "Answer the question about the rows of the table t with one SQLite query in a ```sql block."
+sql:
+  schema_format: none  # the prompts list the columns
+rollout:
+  seeded: true
+  max_tokens: 56
+  max_model_len: 320
+train:
+  max_length: 320
+  batch_size: 4
+  schedule: linear
+  warmup_ratio: 0.05
+  lora:
+    dropout: 0
+sft:
+  data: wikisql/sft.jsonl
+  epochs: 3
+  learning_rate: 1.0e-3
+raft:
+  prompts: wikisql/train.jsonl
+  objective: maxrl
+  cycles: 70
+  problems_per_cycle: 16
+  samples_per_prompt: 4
+  temperature: 1.0
+  train_on_truncated: true
+  learning_rate: 3.0e-4
+  keep_adapters: 2
+  eval_prompts: wikisql/validation.jsonl
+  eval_samples: 1
+  eval_every: 35
+benchmark:
+  prompts: wikisql/test.jsonl
+  samples: 1
+  raw: false
