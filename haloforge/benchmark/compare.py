@@ -9,6 +9,7 @@ from haloforge.benchmark.passk import Estimate, estimate
 from haloforge.benchmark.results import ProblemCounts, Result, alike, faults_of, read_result
 from haloforge.console.names import at_fault
 from haloforge.errors import InputError
+from haloforge.store.layout import FINAL
 
 Values = Mapping[str, Mapping[str, float]]
 # Settings that do not affect the samples.
@@ -61,6 +62,29 @@ def distinct_names(paths: Sequence[str]) -> list[str]:
             return names
     twice = next(path for path in paths if paths.count(path) > 1)
     raise InputError(f"{twice}: given twice")
+
+
+def with_short_names(comparison: Comparison) -> Comparison:
+    """The comparison with the shortest names that tell its models apart, for people to read.
+    Folders and JSON keep those of `distinct_names`."""
+    parts = {name: name.split("--") for name in comparison.results}
+    for each in parts.values():
+        if len(each) > 1 and each[-1] == FINAL:
+            each.pop()
+    while len({each[-1] for each in parts.values()}) == 1 < min(map(len, parts.values())):
+        parts = {name: each[:-1] for name, each in parts.items()}
+    ends = [each[-1] for each in parts.values()]
+    short = {
+        name: each[-1] if ends.count(each[-1]) == 1 else "/".join(each)
+        for name, each in parts.items()
+    }
+    if len({*short.values()}) < len(short):
+        return comparison
+    return Comparison(
+        results={short[name]: result for name, result in comparison.results.items()},
+        pairs={short[name]: pair for name, pair in comparison.pairs.items()},
+        warnings=comparison.warnings,
+    )
 
 
 def compare(results: Mapping[str, Result]) -> Comparison:

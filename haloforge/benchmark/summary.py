@@ -58,3 +58,17 @@ def signed(estimate: Estimate) -> str:
     """A difference in percentage points."""
     mean, low, high = (100 * x for x in (estimate.mean, estimate.low, estimate.high))
     return f"{mean:+.1f} [{low:+.1f}, {high:+.1f}]"
+
+
+def control_sentence(differences: Estimates) -> str:
+    """Whether RAFT beat the control, by these paired differences. It is empty without a control."""
+    found = differences.get(paired_name("raft", "control"), {})
+    measure = next(filter(found.get, ("pass@1", "nontrivial_rate")), None)
+    if measure is None:
+        return ""
+    difference = found[measure]
+    if difference.low > 0:
+        verdict = "beat"
+    else:
+        verdict = "lost to" if difference.high < 0 else "did not clearly beat"
+    return f"The reward {verdict} continued SFT: {signed(difference)} points of {measure}."

@@ -58,6 +58,12 @@ model_option = setting(
     "The model to start from: a Hugging Face id, a model or adapter folder, or "
     f"smollm2-135m.  [default: {DEFAULT_MODEL}]",
 )
+control_option = setting(
+    "control",
+    "Also continue SFT for the time that RAFT took, and say whether the reward beat that.",
+    is_flag=True,
+    default=None,
+)
 verifier_option = setting(
     "verify.verifier",
     f"The toolchain that compiles and tests the programs: {TOOLCHAINS}. auto chooses by each "

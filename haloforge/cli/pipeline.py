@@ -4,7 +4,14 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from haloforge.cli.options import model_option, run_options, setting, settings_of, shared_options
+from haloforge.cli.options import (
+    control_option,
+    model_option,
+    run_options,
+    setting,
+    settings_of,
+    shared_options,
+)
 from haloforge.cli.starting import say_starting
 from haloforge.console.output import json_option, show, to_stderr
 from haloforge.process import rare_collections
@@ -23,6 +30,7 @@ _FIRST_TOKENS = 64
     is_flag=True,
     help="Use all problems for RAFT and the benchmark: ignore their limit and difficulty settings.",
 )
+@control_option
 @json_option
 @shared_options
 def pipeline_command(

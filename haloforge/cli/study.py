@@ -5,7 +5,7 @@ from typing import Any
 
 import click
 
-from haloforge.cli.options import FOLDER, integers, settings_of, shared_options
+from haloforge.cli.options import FOLDER, control_option, integers, settings_of, shared_options
 from haloforge.console.output import json_option, show, to_stderr
 
 
@@ -29,6 +29,7 @@ from haloforge.console.output import json_option, show, to_stderr
     callback=integers,
     help="The random seeds to run, separated by commas.",
 )
+@control_option
 @json_option
 @shared_options
 def study_command(

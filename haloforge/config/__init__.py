@@ -127,6 +127,9 @@ class Settings(Section):
     """Variables for the model's chat template, such as `enable_thinking: false`. An adapter keeps
     the values that it was trained with."""
     sql: SqlSettings = SqlSettings()
+    control: bool = False
+    """Let a pipeline also continue SFT for the time that RAFT took, and compare the two. It needs
+    `sft.data` and `raft.eval_prompts`."""
 
     @model_validator(mode="before")
     @classmethod

@@ -18,6 +18,7 @@ from haloforge.raft.held_out import best_policy
 from haloforge.raft.lengths import fitting_problems
 from haloforge.runtime.session import Session
 from haloforge.runtime.staying import warm_trainers
+from haloforge.stages.control import Control
 from haloforge.stages.preflight import check_pipeline
 from haloforge.stages.sft import check_lengths, read_inputs, sft
 from haloforge.store.clock import StageTimer
@@ -32,6 +33,7 @@ from haloforge.tasks.sft import common_system
 
 SUMMARY = "summary.json"
 _STAGES = "benchmark base", "sft", "benchmark sft", "raft", "benchmark raft"
+_CONTROL_STAGES = "control", "benchmark control"
 
 
 def pipeline(settings: Settings, fresh: bool = False) -> dict[str, Result]:
@@ -53,7 +55,8 @@ def pipeline(settings: Settings, fresh: bool = False) -> dict[str, Result]:
     ):
         clock = StageTimer(output / SECONDS, partial(_stage, session))
         skipped = () if settings.sft.data else ("sft", "benchmark sft")
-        session.report.plan([stage for stage in _STAGES if stage not in skipped])
+        stages = [*_STAGES, *(_CONTROL_STAGES if settings.control else ())]
+        session.report.plan([stage for stage in stages if stage not in skipped])
         session.resumes = first = output / "benchmark" / "base"
         base = session.policy(None if settings.sft.data else settings.raft.checkpoint)
         if _of_another(first, base):  # begun when that was ignored
@@ -67,6 +70,9 @@ def pipeline(settings: Settings, fresh: bool = False) -> dict[str, Result]:
 
         def measured(name: str, policy: Policy) -> Result:
             folder = output / "benchmark" / name
+            # There were more cycles or rounds since, or another one was the best.
+            if name in ("raft", "control") and _of_another(folder, policy):
+                archive(folder)
             return clock.time(
                 f"benchmark {name}", lambda: benchmark(session, policy, folder, like=first)
             )
@@ -78,13 +84,16 @@ def pipeline(settings: Settings, fresh: bool = False) -> dict[str, Result]:
                 tuned = clock.time("sft", lambda: sft(session, base, output / "sft"))
                 results["sft"] = measured("sft", tuned)
             final = clock.time("raft", lambda: raft(session, tuned, output / "raft"))
-        if settings.raft.eval_prompts:
-            final = best_policy(output / "raft", tuned)
-        last = output / "benchmark" / "raft"
-        if _of_another(last, final):  # there were more cycles since, or another was the best
-            archive(last)
-        results["raft"] = measured("raft", final)
-        results = alike(results)
+        best = best_policy(output / "raft", tuned) if settings.raft.eval_prompts else final
+        rewarded = measured("raft", best)
+        if settings.control:
+            control = Control(session, start=tuned, output=output / "control", raft=output / "raft")
+            seconds = clock.seconds
+            run = partial(control.run, sft_s=seconds["sft"], raft_s=seconds["raft"], rival=final)
+            with warm_trainers(session):
+                continued = clock.time("control", run)
+            results["control"] = measured("control", continued)
+        results = alike(results | {"raft": rewarded})
         for line in compare(results).warnings:
             session.report.warn(f"benchmark: warning: {line}")
         summary = {

@@ -121,6 +121,11 @@ def check_serve(settings: Settings) -> None:
 
 def check_pipeline(settings: Settings, fresh: bool = False) -> None:
     """Checks all stages, and that no problem or variant of one is both trained and measured on."""
+    if settings.control and not (settings.sft.data and settings.raft.eval_prompts):
+        raise InputError(
+            "--control continues SFT and chooses its best checkpoint on validation problems, so it "
+            "needs sft.data and raft.eval_prompts"
+        )
     check_sft(settings)
     check_raft(settings)
     check_benchmark(settings)

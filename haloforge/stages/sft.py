@@ -39,10 +39,17 @@ if TYPE_CHECKING:
 Inputs = tuple[Sequence[list[Message]], Sequence[list[Message]], TrainSettings]
 
 
-def sft(session: Session, policy: Policy, output: Path, fresh: bool = False) -> Policy:
+def sft(
+    session: Session,
+    policy: Policy,
+    output: Path,
+    fresh: bool = False,
+    settings: Settings | None = None,
+) -> Policy:
     """Trains `policy` on the conversations of `sft.data`; the adapter is `output/final_model`. A
-    run that has ended is not repeated. Raises InputError if `output` holds another run."""
-    settings = session.settings
+    run that has ended is not repeated. `settings` replace the session's own. Raises InputError if
+    `output` holds another run."""
+    settings = settings or session.settings
     rows, held_out, training = read_inputs(settings) if fresh else inputs_of(settings, output)
     check_trainable(policy, training)
     identity = {

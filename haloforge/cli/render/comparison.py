@@ -4,7 +4,7 @@ import json
 from dataclasses import asdict
 from typing import Any
 
-from haloforge.benchmark.compare import Comparison
+from haloforge.benchmark.compare import Comparison, with_short_names
 from haloforge.cli.render.tables import Rows, comparison_rows
 from haloforge.console.sanitize import one_line
 
@@ -13,6 +13,7 @@ _COMPARED = {*("policy", "problems", "samples", "infra_errors", "complete", "at_
 
 def comparison_markdown(comparison: Comparison) -> str:
     """Its tables, the problems won and lost, and warnings."""
+    comparison = with_short_names(comparison)
     first = next(iter(comparison.results))
     tables = comparison_rows(comparison)
     for name, pair in comparison.pairs.items():

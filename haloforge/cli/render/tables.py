@@ -9,10 +9,16 @@ from rich.box import Box
 from rich.table import Table
 from rich.text import Text
 
-from haloforge.benchmark.compare import Comparison, protocol_of
+from haloforge.benchmark.compare import Comparison, protocol_of, with_short_names
 from haloforge.benchmark.passk import Estimate
 from haloforge.benchmark.results import Result, faults_of
-from haloforge.benchmark.summary import Estimates, paired_differences, paired_name, signed
+from haloforge.benchmark.summary import (
+    Estimates,
+    control_sentence,
+    paired_differences,
+    paired_name,
+    signed,
+)
 from haloforge.console.names import at_fault, few, plural
 from haloforge.console.output import standard_output
 from haloforge.console.sanitize import one_line, visible
@@ -45,9 +51,11 @@ def results_table(results: Mapping[str, Result]) -> str:
 
 def comparison_table(comparison: Comparison, whole: bool = False) -> str:
     """`results_table` with differences to the first model only, the problems won and lost, and
-    warnings where the models were measured differently. `whole`, for files, wraps no row."""
+    warnings where the models were measured differently. `whole`, for files, wraps no row and names
+    some of those problems."""
+    comparison = with_short_names(comparison)
     lines = _text(comparison_rows(comparison), whole) + _repairs_table(comparison.results)
-    for name, pair in comparison.pairs.items():
+    for name, pair in comparison.pairs.items() if whole else ():
         for what, problems in (("wins", pair.wins), ("losses", pair.losses)):
             if problems:
                 lines.append(f"{name} {what}: {few(problems)}")
@@ -146,7 +154,8 @@ def _protocol(result: Result) -> str:
 
 def estimates_table(models: Estimates, differences: Estimates) -> list[str]:
     """One row for each measure, one column for each model; then differences in points."""
-    return _text(_estimates(models, differences))
+    sentence = control_sentence(differences)
+    return [*_text(_estimates(models, differences)), *(["", sentence] if sentence else [])]
 
 
 def _text(tables: Sequence[Rows], whole: bool = False) -> list[str]:

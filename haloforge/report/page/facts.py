@@ -6,7 +6,7 @@ from contextlib import suppress
 from typing import Any
 
 from haloforge.benchmark.passk import Estimate
-from haloforge.benchmark.summary import paired_differences, signed
+from haloforge.benchmark.summary import control_sentence, paired_differences, signed
 from haloforge.config import Settings, by_dotted_name
 from haloforge.console.names import plural
 from haloforge.console.sanitize import visible
@@ -171,6 +171,14 @@ def before_and_after(run: Run) -> list[Table]:
             caption += "means statistically significant: the interval excludes 0."
             tables.append(by_column(caption, columns, marked=True))
     return tables
+
+
+def against_control(run: Run) -> str:
+    """Whether the reward beat a pipeline's control. It is empty until both are measured."""
+    both = {name: result for name, result in run.results.items() if name in ("control", "raft")}
+    with suppress(InputError):  # no problem in common
+        return control_sentence(paired_differences(both)) if run.kind == "pipeline" else ""
+    return ""
 
 
 def _difference(estimate: Estimate | None) -> str:

@@ -17,7 +17,7 @@ from haloforge.store.layout import FAILED, FINAL, FINISHED, LOGS, STATE, STOPPED
 from haloforge.store.lock import LOCK, is_held
 
 _MESSAGE_CHARS = 500
-STAGES = ("base", "sft", "raft")
+STAGES = ("base", "sft", "control", "raft")
 """The models that a pipeline measures, in this order."""
 
 
@@ -38,7 +38,9 @@ def status_of(
     sft_step = None if (sft / FINAL).is_dir() else "SFT"
     raft_step = _next_of_raft(raft, settings, cycles, start)
     done = {each.name for each in benchmarks if each.result}
-    of_base, of_sft, of_raft = (None if s in done else f"benchmark of {s}" for s in STAGES)
+    of_base, of_sft, of_control, of_raft = (
+        None if s in done else f"benchmark of {s}" for s in STAGES
+    )
     skips_sft = mapping(settings.get("sft")).get("data", "") is None
     steps = {
         "benchmark": [None if benchmarks and len(done) == len(benchmarks) else "benchmark"],
@@ -46,6 +48,8 @@ def status_of(
         "raft": [raft_step],
         "pipeline": [of_base, *([] if skips_sft else [sft_step, of_sft]), raft_step, of_raft],
     }
+    if settings.get("control") and of_control:
+        steps["pipeline"].append("control")
     next_step = next(filter(None, steps[kind]), None)
     state = files.record(folder / LOGS / STATE)
     ended = None if _resumed(folder, number(state.get("at"))) else state.get("state")

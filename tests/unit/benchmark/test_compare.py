@@ -2,7 +2,7 @@
 
 import pytest
 
-from haloforge.benchmark.compare import compare, distinct_names
+from haloforge.benchmark.compare import Comparison, compare, distinct_names, with_short_names
 from haloforge.benchmark.passk import Estimate
 from haloforge.cli.render.comparison import comparison_markdown
 from haloforge.cli.render.tables import comparison_table, estimates_table
@@ -110,3 +110,16 @@ def test_names_are_as_short_as_they_can_be():
     assert distinct_names(["Qwen/Coder", "base"]) == ["Coder", "base"]
     with pytest.raises(InputError, match="/x/a: given twice"):
         distinct_names(["/x/a", "/x/b", "/x/a"])
+
+
+@pytest.mark.parametrize(
+    ("paths", "names"),
+    [
+        (["r/longer/final_model", "r/sft/final_model", "Qwen/Coder"], ["longer", "sft", "Coder"]),
+        (["a/raft/best", "b/raft/best"], ["a", "b"]),
+        (["a/best", "b/best", "base"], ["a/best", "b/best", "base"]),
+    ],
+)
+def test_people_read_shorter_names(paths, names):
+    comparison = Comparison(dict.fromkeys(distinct_names(paths)), {}, [])
+    assert [*with_short_names(comparison).results] == names

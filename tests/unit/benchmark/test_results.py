@@ -312,13 +312,15 @@ def test_the_command_compares_folders(tmp_path, form):
         )
     else:
         assert "+12.5 [" in run.stdout
-        assert "p0" in run.stdout
+        assert ("p0" in run.stdout) == (form == "markdown")
     output = tmp_path / "out.txt"
     words = ["compare", *map(str, folders), "--format", form, "--output", str(output)]
     for _ in range(2):  # it may replace what it wrote
         done = CliRunner().invoke(benchmark_group, words, catch_exceptions=False)
         assert done.exit_code == 0, done.output
-    assert output.read_text() == run.stdout
+    listed = "raft wins: p0, p1\nraft losses: p2\n" if form == "terminal" else ""
+    assert listed in output.read_text()
+    assert output.read_text().replace(listed, "") == run.stdout
 
 
 def test_a_finished_benchmark_takes_later_attempts(tmp_path, sampling, monkeypatch):

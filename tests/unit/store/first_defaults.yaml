@@ -234,3 +234,4 @@ RolloutSettings.episodes_per_verifier: 16
 Sampling.episodes: null
 SqlSettings.schema_linking: false
 TrainSettings.save_minutes: 5
+Settings.control: false

@@ -1,0 +1,153 @@
+"""The control of a pipeline: more SFT from the same checkpoint, for the time that RAFT took.
+
+The best amount of SFT is not known beforehand, so it runs in rounds that double in length. Each has
+a learning-rate schedule of its own, and ends with a score on RAFT's validation problems.
+"""
+
+import json
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+from typing import NamedTuple
+
+from haloforge.benchmark.measure import benchmark
+from haloforge.benchmark.results import RESULTS, alike, read_result
+from haloforge.config import Settings
+from haloforge.model.policy import Policy, resolve_policy
+from haloforge.raft.scores import Score, comparable
+from haloforge.runtime.session import Session
+from haloforge.stages.sft import sft
+from haloforge.store.clock import StageTimer
+from haloforge.store.layout import FINAL, SECONDS, START_EVAL
+from haloforge.store.run import read_record, write_atomic
+from haloforge.tasks.measured import eval_settings
+
+RECORD = "control.json"
+_FIRST_SHARE = 0.25
+"""The first round gets at most this share of the time, so that there are several checkpoints."""
+_MARGIN = 0.9
+"""A round is planned for this share of the time that is left, since its speed is an estimate."""
+
+
+class Round(NamedTuple):
+    """The length of a training, and the seconds that it and its evaluation took."""
+
+    epochs: float
+    train_s: float
+    evaluate_s: float = 0.0
+
+
+def next_epochs(first: Round, done: list[Round], budget_s: float) -> float:
+    """The length of the next round, or 0 if too little time is left. `first` is the SFT stage."""
+    if not done:
+        return first.epochs * min(1.0, _FIRST_SHARE * budget_s / first.train_s)
+    last = done[-1]
+    left_s = budget_s - _seconds(done) - last.evaluate_s
+    affordable = _MARGIN * left_s * last.epochs / last.train_s
+    return min(affordable, 2 * last.epochs) if affordable >= last.epochs / 4 else 0.0
+
+
+def _seconds(rounds: list[Round]) -> float:
+    return sum(each.train_s + each.evaluate_s for each in rounds)
+
+
+@dataclass(frozen=True)
+class Control:
+    """Continues SFT from `start` in the folder `output`. `raft` is the folder of the RAFT run that
+    began with the same policy."""
+
+    session: Session
+    start: Policy
+    output: Path
+    raft: Path
+
+    def run(self, sft_s: float, raft_s: float, rival: Policy) -> Policy:
+        """Returns the best checkpoint, which may be `start`. It resumes, and after its end goes on
+        only if RAFT has trained a later policy than `rival`."""
+        settings = self.session.settings
+        first = Round(settings.sft.epochs or settings.train.epochs, sft_s)
+        self.output.mkdir(exist_ok=True)
+        record = read_record(self.output / RECORD)
+        if record.get("rival") == rival.digest:
+            self.session.report.reused()
+            return self._policy(record["best_round"])
+        planned: list[float] = record.get("epochs", [])
+        done = [self._round(number, epochs) for number, epochs in enumerate(planned, 1)]
+        while epochs := next_epochs(first, done, raft_s):
+            planned.append(float(f"{epochs:.3g}"))
+            self._write({"epochs": planned})  # a resumed round must have the same length
+            done.append(self._round(len(planned), planned[-1]))
+        scores = self._scores(len(done))
+        best = max(scores, key=lambda score: score.estimate.mean)
+        self.session.report.say(
+            f"control: {sum(planned):.3g} more epochs took {_seconds(done):.0f} s, and RAFT took "
+            f"{raft_s:.0f} s; the best is {f'round {best.cycle}' if best.cycle else 'the start'}"
+        )
+        self.session.report.result(f"{best.measure} {best.estimate}")
+        self._write(
+            {
+                "epochs": planned,
+                best.measure: [round(score.estimate.mean, 4) for score in scores],
+                "best_round": best.cycle,
+                "seconds": round(_seconds(done), 1),
+                "raft_seconds": round(raft_s, 1),
+                "rival": rival.digest,
+            }
+        )
+        return self._policy(best.cycle)
+
+    def _round(self, number: int, epochs: float) -> Round:
+        clock = StageTimer(self.output / SECONDS)
+        training = f"train {number}"
+        evaluation = f"evaluate {number}"
+        is_timed = {training, evaluation} <= clock.seconds.keys()
+        if not (is_timed and (self._evaluation(number) / RESULTS).is_file()):
+            clock.time(training, partial(self._train, number, epochs))
+            clock.time(evaluation, partial(self._evaluate, number))
+        return Round(epochs, clock.seconds[training], clock.seconds[evaluation])
+
+    def _train(self, number: int, epochs: float) -> None:
+        settings = _for_round(self.session.settings, number, epochs)
+        with self.session.observer.phase("train", number):
+            sft(self.session, self._policy(number - 1), self._folder(number), settings=settings)
+
+    def _evaluate(self, number: int) -> None:
+        result = benchmark(
+            self.session,
+            self._policy(number),
+            self._evaluation(number),
+            settings=eval_settings(self.session.settings),
+            on_card=False,
+            like=self._evaluation(0),
+        )
+        score = Score(number, result)
+        self.session.report.say(
+            f"control round {number}: {score.measure} {score.estimate} on held-out problems"
+        )
+
+    def _scores(self, num_rounds: int) -> list[Score]:
+        results = {
+            number: read_result(self._evaluation(number)) for number in range(num_rounds + 1)
+        }
+        return comparable([Score(*each) for each in alike(results).items()])
+
+    def _policy(self, number: int) -> Policy:
+        return resolve_policy(str(self._folder(number) / FINAL)) if number else self.start
+
+    def _folder(self, number: int) -> Path:
+        return self.output / f"round_{number}"
+
+    def _evaluation(self, number: int) -> Path:
+        return self.output / f"round_{number}_eval" if number else self.raft / START_EVAL
+
+    def _write(self, record: dict[str, object]) -> None:
+        write_atomic(self.output / RECORD, json.dumps(record, indent=2) + "\n")
+
+
+def _for_round(settings: Settings, number: int, epochs: float) -> Settings:
+    """Each round has its own seed, so that a part of an epoch does not repeat the same rows."""
+    changes = {
+        "sft": settings.sft.model_copy(update={"epochs": epochs}),
+        "train": settings.train.model_copy(update={"seed": settings.train.seed + 1000 * number}),
+    }
+    return settings.model_copy(update=changes)
