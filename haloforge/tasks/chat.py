@@ -129,7 +129,10 @@ def after_reply(tokenizer: "PreTrainedTokenizerBase", turns: list[Message]) -> s
     A stand-in takes the place of the history, which some templates would rewrite."""
     before = [{"role": "user", "content": SENTINEL}, {"role": "assistant", "content": SENTINEL}]
     text = render(tokenizer, [*before, *turns], generation_prompt=True).split(SENTINEL, 2)[-1]
-    *_, asked, last = render(tokenizer, before, generation_prompt=False).split(SENTINEL)
+    parts = render(tokenizer, before, generation_prompt=False).split(SENTINEL)
+    if len(parts) <= len(before):
+        raise ValueError("the chat template drops the text of a turn")
+    *_, asked, last = parts
     # gpt-oss ends a reply with <|return|>, which its template replaces once a turn follows.
     closing = first_mark(tokenizer, text)
     if closing and closing == first_mark(tokenizer, asked):

@@ -66,9 +66,12 @@ class Replies:
             after = self._render([*history, *messages[at:following]], following < len(messages))
             # In a trajectory, each reply was the last turn when it was written.
             told = self._render([*history, messages[at]], False) if keeps_replies else after
-            text = continuation(prompt, messages[at]["content"])
+            content = messages[at]["content"]
+            text = continuation(prompt, content)
             if told.startswith(prompt):
-                text = _as_told(told[len(prompt) :], text, end)
+                # Without its opening tag, which the prompt may have, reasoning is not recognised.
+                answer = content if split_reasoning(content)[0] else text
+                text = _as_told(told[len(prompt) :], answer, end) or text
             replies.append(Reply(at, given if previous else prompt, text, end))
             previous = at
             if after.startswith(prompt + text + end) or following == len(messages):
@@ -91,8 +94,8 @@ class Replies:
 
 def _as_told(told: str, answer: str, end: str) -> str:
     """`answer` with all that the template puts around it, such as white space, empty reasoning or a
-    channel: `told` has that up to `end`. Unchanged if the template drops or rewrites a part."""
+    channel: `told` has that up to `end`. It is empty if the template drops or rewrites a part."""
     body, (thoughts, bare) = told.partition(end)[0], split_reasoning(answer)
     if answer.startswith("<|channel|>") or not bare.strip():  # the model's own marks stay
-        return answer
-    return body if body.rstrip().endswith(bare.strip()) and thoughts in body else answer
+        return ""
+    return body if body.rstrip().endswith(bare.strip()) and thoughts in body else ""

@@ -15,6 +15,7 @@ from tests.support.templates import (
     encoded_texts,
     says,
     step,
+    thinks,
     tokenizer_with,
 )
 
@@ -75,6 +76,13 @@ def test_a_turn_may_begin_otherwise_than_its_prompt(lead, opening, expected):
 def test_replies_may_follow_each_other_as_format_4_prepared_them():
     messages = [asks(1), says(1), step(2)[0], *step(3), says(4)]
     assert check(real("qwen2_5"), messages) == "equal"
+
+
+def test_reasoning_goes_into_the_only_field_from_which_a_template_reads_it():
+    lead = "{% if m.role == 'assistant' %}<think>{{ m.reasoning_content }}</think>{% endif %}"
+    tokenizer = tokenizer_with(SIMPLE.replace("LEAD", lead).replace("OPENING", "<think>"))
+    messages = [asks(1), says(1, **thinks(1)), asks(2), says(2, **thinks(2))]
+    assert check(tokenizer, messages) == check(tokenizer, CONVERSATIONS["reasoning"]) == "equal"
 
 
 def test_text_that_a_template_drops_is_refused():
