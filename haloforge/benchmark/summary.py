@@ -19,8 +19,9 @@ def paired_name(later: str, earlier: str) -> str:
 
 
 def pairs(names: Mapping[str, Any]) -> list[tuple[str, str]]:
-    """All pairs of names, the later one first."""
-    return [(later, earlier) for earlier, later in combinations(names, 2)]
+    """All pairs of names, the later one first. A pipeline's control is not paired with the base."""
+    found = [(later, earlier) for earlier, later in combinations(names, 2)]
+    return [pair for pair in found if pair != ("control", "base") or "sft" not in names]
 
 
 def paired_differences(results: Mapping[str, Result]) -> dict[str, dict[str, Estimate]]:

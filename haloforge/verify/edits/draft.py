@@ -40,7 +40,7 @@ class MismatchError(EditError):
 
 class Draft:
     """`shown` are the files that an edit may name by the end of their path, or not at all. A text
-    in `files` is the target of a link. The judge undoes the changes to a path that `is_restored`."""
+    in `files` is the target of a link. The judge undoes changes to a path that `is_restored`."""
 
     def __init__(
         self,
