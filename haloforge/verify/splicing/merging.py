@@ -71,6 +71,8 @@ class Merge:
 
     def merge(self, statements: Sequence[ast.stmt], scope: Scope) -> None:
         """Replaces or adds each of the statements. Raises NoFunctionError."""
+        if ast.get_docstring(ast.Module([*statements], [])) is not None and scope.body:
+            self._set_docstring(statements[0], scope)
         statements = [each for each in statements if not _says_nothing(each)]
         replaced = {}
         for new in statements:
@@ -282,6 +284,14 @@ class Merge:
             self._check_own_lines(old.body[0])
             lines = [self._file.margin(old) + line for line in ast.unparse(header).split("\n")]
             self._spans[first_line(old) - 1, self._start(old.body[0])] = lines[:-1]
+
+    def _set_docstring(self, new: ast.stmt, scope: Scope) -> None:
+        first = scope.body[0]
+        self._check_own_lines(first)
+        if ast.get_docstring(scope) is None:
+            self._insert(self._start(first), new, self._file.margin(first))
+        else:
+            self.overwrite(first, new)
 
     def _keep_docstring(
         self, old: Definition | ast.ClassDef, new: Definition | ast.ClassDef, lines: list[str]

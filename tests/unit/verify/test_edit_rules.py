@@ -264,6 +264,12 @@ DEFINITIONS = {
     ),
     "another kind": ("class A:\n x = 1\n", "class A:\n def x(self): 2\n", None),
     "a function as a value": ("def f(): 1\n", "f = abs\n", None),
+    "a docstring": ("'old'\ndef f(): 1\n", "'new'\ndef f(): 2\n", None),
+    "a docstring in a part of a class": (
+        f"class A:\n{METHODS}",
+        "class A:\n 'new'\n def g(self): return 3\n",
+        f"class A:\n 'new'\n{METHODS.replace('2', '3')}",
+    ),
     "a missing helper": ("X = g()\n", "def g(): 1\n", "def g(): 1\nX = g()\n"),
 }
 
