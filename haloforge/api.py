@@ -77,8 +77,8 @@ def score(
     ]
     if address is not None:
         return _on_cluster(rows, address, chosen)
-    from haloforge.verify.local import LocalPool
     from haloforge.verify.verifier import require_toolchains
+    from haloforge.verify.workers.local import LocalPool
 
     if chosen.own() is None:
         require_toolchains(chosen, checked)

@@ -24,6 +24,11 @@ _KEPT = {
     "files": "data.jsonl data.rows data.specs data.streams",
     "observe": "benchmark.environment",
     "runtime": "each_node nodes reaper sampling session update versions watch",
+    "sandbox": (
+        "verify.box verify.box_files verify.canaries verify.guards verify.hiding "
+        "verify.interpreter verify.launcher verify.mirrors verify.places verify.process "
+        "verify.seccomp verify.spawner verify.wrappers"
+    ),
     "stages": "pipeline preflight rescore sft study submit",
     "tasks": (
         "benchmark.suites data.chat data.keys data.problems "
@@ -38,7 +43,17 @@ _KEPT = {
         "data.suites.evalplus data.suites.humaneval data.suites.livecodebench "
         "data.suites.mbpp data.suites.multipl_e"
     ),
-    "verify": "data.normalise tasks.normalise",
+    "verify.extraction": (
+        "data.normalise tasks.normalise verify.answer_files verify.blocks verify.choosing "
+        "verify.extract verify.given verify.likeness verify.normalise verify.official "
+        "verify.queries verify.statements verify.trivial"
+    ),
+    "verify.judges": "verify.headers",
+    "verify.storage": (
+        "verify.copies verify.shared_files verify.shipping verify.snapshots verify.trees"
+    ),
+    "verify.toolchains": "verify.environment verify.language_files",
+    "verify.workers": "verify.pool verify.problems verify.stage verify.stored",
 }
 _RENAMED = {
     "benchmark.problems": "tasks.measured",
@@ -132,10 +147,18 @@ NAMES = {
     "train.deepspeed_config.adamw_options": "train.deepspeed_json.adamw_options",
     "train.deepspeed_config.read_deepspeed": "train.deepspeed_json.read_deepspeed",
     "train.deepspeed_config.settings_from": "train.deepspeed_json.settings_from",
-    "verify.extract.answer_of": "verify.answers.answer_of",
-    "verify.extract.said": "verify.blocks.answer_text",
-    "verify.extract.wanted_by": "verify.kinds.wanted_by",
+    "verify.extraction.extract.answer_of": "verify.answers.answer_of",
+    "verify.extraction.extract.said": "verify.extraction.blocks.answer_text",
+    "verify.extraction.extract.wanted_by": "verify.kinds.wanted_by",
     "verify.judges.judge": "verify.kinds.judge",
+    "verify.limits.Guards": "sandbox.limits.Guards",
+    "verify.limits.hard_limited": "sandbox.limits.hard_limited",
+    "verify.limits.kernel_cpu_s": "sandbox.limits.kernel_cpu_s",
+    "verify.limits.rlimits": "sandbox.limits.rlimits",
+    "verify.sandbox.BUBBLEWRAP": "sandbox.base.BUBBLEWRAP",
+    "verify.sandbox.LANDLOCK": "sandbox.base.LANDLOCK",
+    "verify.sandbox.UNSAFE": "sandbox.base.UNSAFE",
+    "verify.sandbox.TIERS": "sandbox.base.TIERS",
     "verify.toolchains.needed": "verify.kinds.needed",
     "view.columns.check_names": "store.reader.check_names",
     "view.prompts.Asked": "view.prompts.StoredProblem",

@@ -92,8 +92,8 @@ def list_environments(as_json: bool) -> None:
     Example:
         halo-forge env list
     """
-    from haloforge.verify.environment import record_of
-    from haloforge.verify.snapshots import environments
+    from haloforge.verify.storage.snapshots import environments
+    from haloforge.verify.toolchains.environment import record_of
 
     rows, lines = [], []
     for name, folder in environments().items():

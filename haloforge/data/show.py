@@ -20,7 +20,7 @@ from haloforge.tasks.conversations import parse_row, turns_of
 from haloforge.tasks.keys import digest64, encodable
 from haloforge.tasks.problems import is_answered, may_hold_tests
 from haloforge.tasks.showing import asserts_of
-from haloforge.verify.blocks import blocks
+from haloforge.verify.extraction.blocks import blocks
 from haloforge.verify.kinds import judge_named
 from haloforge.verify.toolchains import language_of
 

@@ -9,9 +9,10 @@ from pathlib import Path
 from haloforge.doctor.finding import Finding, Status, fault, ok, warning
 from haloforge.doctor.machine import check_system
 from haloforge.errors import HaloforgeError, ResourceError
-from haloforge.verify.places import Places
+from haloforge.sandbox.base import INSTALL, LANDLOCK
+from haloforge.sandbox.places import Places
 from haloforge.verify.proving import prove
-from haloforge.verify.sandbox import INSTALL, LANDLOCK, Sandbox
+from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.toolchains import (
     AUTO,

@@ -8,9 +8,10 @@ from typing import Protocol
 
 from haloforge.errors import InputError
 from haloforge.rollout.settings import EpisodeConfig
+from haloforge.sandbox.limits import FILES_PER_MIB
 from haloforge.schema import Problem, is_inside
-from haloforge.verify.blocks import answer_text, blocks
-from haloforge.verify.limits import FILES_PER_MIB, compile_limits
+from haloforge.verify.extraction.blocks import answer_text, blocks
+from haloforge.verify.limits import compile_limits
 from haloforge.verify.project.judge import OPEN_FILES
 from haloforge.verify.workplaces import Workplace
 from haloforge.verify.workspace.workspace import Workspace

@@ -8,7 +8,7 @@ from typing import Any
 from haloforge.episodes.episode import BrokenEnvironmentError, Episode, EpisodeSetup
 from haloforge.schema import Message
 from haloforge.schema.sample import EndReason
-from haloforge.verify.stage import VerifierActor
+from haloforge.verify.workers.stage import VerifierActor
 
 _OPEN: dict[str, Episode] = {}
 

@@ -14,7 +14,7 @@ from haloforge.rollout.dispatch import TurnDispatch
 from haloforge.rollout.engine import Prompt, Turn
 from haloforge.rollout.settings import Sampling
 from haloforge.schema.sample import EndReason
-from haloforge.verify.stage import VerifierActor
+from haloforge.verify.workers.stage import VerifierActor
 
 _UNPLAYED = {"completion": "", "finish_reason": "stop", "num_tokens": 0, "num_turns": 0}
 

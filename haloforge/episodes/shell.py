@@ -1,10 +1,10 @@
 """A shell in the project of a problem of judge `patch`."""
 
 from haloforge.episodes.environment import EpisodeSandbox, command_in
+from haloforge.sandbox.process import RunResult
 from haloforge.schema import Problem
 from haloforge.tasks.patches import statement_in
 from haloforge.verify.patch.judge import PatchedProject
-from haloforge.verify.process import RunResult
 from haloforge.verify.project.runner import OWN
 
 INSTRUCTIONS = """\

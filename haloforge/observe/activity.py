@@ -76,7 +76,7 @@ class Activity:
             self._waiting -= 1
 
     def verified(self, told: Mapping[str, Any]) -> None:
-        """Takes the totals of a verifier's process (see `verify/stage.py`)."""
+        """Takes the totals of a verifier's process (see `verify/workers/stage.py`)."""
         with self._turn:
             processes = self._verifiers.setdefault(told["actor"], {})
             self._now.restarts[VERIFIER] += bool(processes) and told["process"] not in processes

@@ -32,10 +32,11 @@ class Health:
     """Statistics of a cycle's scored samples.
 
     `duplicates` is the share of answers that repeat another of their problem but for comments and
-    white space, `trivial` the share that could pass no test (verify/trivial.py). `answer_entropy`
-    is the entropy of a problem's distinct answers over its maximum (1: all differ, 0: all are the
-    same), averaged over problems with several samples. `nats_per_token`, the mean negative
-    log-probability, estimates the policy's entropy. Both are None where no sample allows them.
+    white space, `trivial` the share that could pass no test (verify/extraction/trivial.py).
+    `answer_entropy` is the entropy of a problem's distinct answers over its maximum (1: all differ,
+    0: all are the same), averaged over problems with several samples. `nats_per_token`, the mean
+    negative log-probability, estimates the policy's entropy. Both are None where no sample allows
+    them.
     """
 
     duplicates: float

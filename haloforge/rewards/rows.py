@@ -15,9 +15,9 @@ from haloforge.tasks.forms.cases import COLUMNS, judge_fields
 from haloforge.tasks.forms.swe_bench import is_swe_task
 from haloforge.tasks.samples import JUDGED
 from haloforge.tasks.task import Task
-from haloforge.verify.extract import Wanted, extract
+from haloforge.verify.extraction.extract import Wanted, extract
+from haloforge.verify.extraction.statements import names_of
 from haloforge.verify.kinds import judge_named
-from haloforge.verify.statements import names_of
 
 _ONLY_TESTS = ("test_list", "testcases", "unit_tests", "asserts")
 _MAY_BE_SOLUTIONS = ("ground_truth", "answer")

@@ -22,7 +22,7 @@ from haloforge.rollout.engine import Engine, EngineSpec, Prompt, Turn, engine_ki
 from haloforge.rollout.merged import prepare
 from haloforge.rollout.settings import SKIP_CHECK, Sampling
 from haloforge.rollout.thinking import complete
-from haloforge.verify.blocks import REASONED
+from haloforge.verify.extraction.blocks import REASONED
 
 _THROUGH_RESTARTS = -1  # Ray retries the call for as long as the actor is restarted
 _KEPT_COPIES = 4

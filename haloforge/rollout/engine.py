@@ -14,7 +14,7 @@ from haloforge.model.policy import Policy
 from haloforge.model.precision import cpu_has_bf16
 from haloforge.rollout.settings import RolloutSettings, Sampling
 from haloforge.schema import digest
-from haloforge.verify.blocks import OPENS_REASONING, REASONED
+from haloforge.verify.extraction.blocks import OPENS_REASONING, REASONED
 
 ENGINE_DIED = (RayActorError, OutOfMemoryError, ActorUnschedulableError)
 """Ray's errors for a call to an engine that died, or cannot be placed again."""

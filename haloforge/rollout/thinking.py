@@ -11,7 +11,7 @@ from dataclasses import replace
 
 from haloforge.rollout.engine import OPENED, Completion, Engine, Prompt
 from haloforge.rollout.settings import Sampling
-from haloforge.verify.blocks import REASONED, closing_tag
+from haloforge.verify.extraction.blocks import REASONED, closing_tag
 
 _FIRST_TOKENS = 16  # which show whether the model opens its reasoning
 

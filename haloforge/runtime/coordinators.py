@@ -30,9 +30,9 @@ from haloforge.rollout.stage import Requests, rollout_stage
 from haloforge.runtime.judging import ProcessDiedError, cause_of, judged_tables
 from haloforge.schema import Problem
 from haloforge.verify.own_sources import OwnSource
-from haloforge.verify.pool import Verifiers
-from haloforge.verify.problems import SharedProblems
 from haloforge.verify.settings import VerifySettings
+from haloforge.verify.workers.pool import Verifiers
+from haloforge.verify.workers.problems import SharedProblems
 
 ENGINES = 32
 """Engines of a coordinator at most."""

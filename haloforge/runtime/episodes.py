@@ -24,9 +24,9 @@ from haloforge.runtime.judging import ProcessDiedError, cause_of, counted
 from haloforge.runtime.session import Session
 from haloforge.runtime.verifiers import RayVerifiers
 from haloforge.schema.sample import EndReason
-from haloforge.verify.pool import NoVerifierError, VerifierDispatch
-from haloforge.verify.problems import SharedProblems
 from haloforge.verify.settings import VerifySettings
+from haloforge.verify.workers.pool import NoVerifierError, VerifierDispatch
+from haloforge.verify.workers.problems import SharedProblems
 
 MAX_FAILURES = 8
 """If this many episodes fail before any is played, the environment is broken."""

@@ -23,9 +23,9 @@ from haloforge.runtime.session import Session
 from haloforge.runtime.watch import NodeWatch
 from haloforge.schema import Outcome
 from haloforge.verify.own_sources import OwnSource
-from haloforge.verify.pool import NoVerifierError, Verifiers
 from haloforge.verify.settings import VerifySettings
-from haloforge.verify.stage import verify_stage
+from haloforge.verify.workers.pool import NoVerifierError, Verifiers
+from haloforge.verify.workers.stage import verify_stage
 
 PASS_ROWS = 100_000
 """The most rows of one execution of a data set: Ray Data keeps some kilobytes for each block until

@@ -19,8 +19,8 @@ from haloforge.runtime.episodes import MAX_FAILURES
 from haloforge.runtime.judging import cause_of
 from haloforge.schema import Problem
 from haloforge.schema.sample import EndReason
-from haloforge.verify.pool import VERIFIER_DIED
-from haloforge.verify.problems import SharedProblems
+from haloforge.verify.workers.pool import VERIFIER_DIED
+from haloforge.verify.workers.problems import SharedProblems
 
 _FAILED = (BrokenEnvironmentError, *VERIFIER_DIED)
 

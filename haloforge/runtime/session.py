@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from transformers import PreTrainedTokenizerBase
 
     from haloforge.train.pool import TrainerPool
-    from haloforge.verify.pool import VerifierPool
+    from haloforge.verify.workers.pool import VerifierPool
 
 _SMALL_GPU_GB = 24  # assumed if the size is not known
 _TOKENIZERS = 4

@@ -7,7 +7,7 @@ from haloforge.plan.nodes import can_persist
 from haloforge.runtime.each_node import alive_nodes
 from haloforge.runtime.session import Session
 from haloforge.train.pool import TrainerPool
-from haloforge.verify.pool import VerifierPool
+from haloforge.verify.workers.pool import VerifierPool
 
 
 @contextmanager

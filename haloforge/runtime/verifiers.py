@@ -24,12 +24,12 @@ from haloforge.runtime.judging import JudgedRows, StoredRows, in_passes, judged_
 from haloforge.runtime.local_session import LocalSession
 from haloforge.runtime.session import Session
 from haloforge.schema import Problem
-from haloforge.verify.local import LocalPool
-from haloforge.verify.pool import VerifierPool, Verifiers
-from haloforge.verify.problems import SharedProblems
 from haloforge.verify.settings import VerifySettings
-from haloforge.verify.stored import STORED_SCHEMA, StoredSamples
 from haloforge.verify.verifier import Verifier
+from haloforge.verify.workers.local import LocalPool
+from haloforge.verify.workers.pool import VerifierPool, Verifiers
+from haloforge.verify.workers.problems import SharedProblems
+from haloforge.verify.workers.stored import STORED_SCHEMA, StoredSamples
 
 Problems: TypeAlias = "Mapping[str, Problem] | ray.ObjectRef[Any]"
 """Problems by id, or a reference to them in Ray's object store."""

@@ -7,6 +7,7 @@ from pydantic import BaseModel, ConfigDict, Field, model_validator
 
 from haloforge.errors import UNPARSED
 from haloforge.languages import PROGRAM_LANGUAGES
+from haloforge.paths import is_inside as is_inside
 from haloforge.syntax import parse_module
 
 Message = dict[str, str]
@@ -78,8 +79,8 @@ class Problem(Row):
     continue without a chat template: their answer is plain code. `answer_start` is the given
     beginning of the answer (the end of a `prefix`, by default all of it), `stop` are strings that
     end it, `prelude` is code put before it when it is judged. `extraction` names the harness whose
-    rules find the answer in a completion; None is haloforge's own (`verify/extract.py`,
-    `verify/official.py`).
+    rules find the answer in a completion; None is haloforge's own (`verify/extraction/extract.py`,
+    `verify/extraction/official.py`).
 
     Variants of a problem share a `group`, which is never split. By language, `starter_code` is the
     beginning of a program, given to the model, and `reference` a solution, never shown to it.
@@ -303,11 +304,6 @@ def asked_turns(
     if system and turns[0]["role"] != "system":
         return [{"role": "system", "content": system}, *turns]
     return turns
-
-
-def is_inside(path: str) -> bool:
-    """Whether `path` is a relative path in its simplest form, which cannot leave its folder."""
-    return "\0" not in path and not {"", ".", ".."}.intersection(path.split("/"))
 
 
 def _functions(name: str, source: str) -> list[str]:

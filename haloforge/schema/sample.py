@@ -104,10 +104,10 @@ class Verdict(Row):
     completion was judged too, with nothing extracted, `raw_outcome` is its outcome.
 
     `program_hash` is the same for programs that answer one problem and differ only in comments and
-    white space. A `trivial` program can solve nothing (`verify/trivial.py`). Both are None in the
-    verdicts that the two releases stored, and so is `custom_reward`, which says that a custom
-    verifier gave the reward. `result_hash` is the same for queries that return the same rows.
-    `patch` is the unified diff of a completion's edits, if they apply.
+    white space. A `trivial` program can solve nothing (`verify/extraction/trivial.py`). Both are
+    None in the verdicts that the two releases stored, and so is `custom_reward`, which says that a
+    custom verifier gave the reward. `result_hash` is the same for queries that return the same
+    rows. `patch` is the unified diff of a completion's edits, if they apply.
     """
 
     sample_id: str

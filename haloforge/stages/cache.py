@@ -9,10 +9,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from uuid import uuid4
 
+from haloforge.sandbox.mirrors import MIRRORS
 from haloforge.store.cache import cache_folder, unused
-from haloforge.verify.mirrors import MIRRORS
-from haloforge.verify.shared_files import shared_folder
-from haloforge.verify.snapshots import (
+from haloforge.verify.storage.shared_files import shared_folder
+from haloforge.verify.storage.snapshots import (
     DATABASES,
     ENVIRONMENTS,
     PROJECTS,

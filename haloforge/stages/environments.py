@@ -17,24 +17,24 @@ from typing import Any
 
 from haloforge.errors import InputError
 from haloforge.files.specs import read_text
+from haloforge.sandbox.places import Places, box_python
 from haloforge.stages.preparing.package import MANIFESTS, has_manifest
 from haloforge.stages.preparing.project import ProjectOptions, PythonProject
 from haloforge.stages.preparing.requirements import local_folders, requirement_files
 from haloforge.stages.preparing.tools import find_uv, read_toml, run_tool
 from haloforge.store.cache import cache_folder
-from haloforge.verify import environment
-from haloforge.verify.environment import Record, platform_of
-from haloforge.verify.places import Places, box_python
 from haloforge.verify.project.archives import is_archive
 from haloforge.verify.project.cargo import cargo_of, is_local, toml_text
 from haloforge.verify.project.folders import project_folder
-from haloforge.verify.snapshots import (
+from haloforge.verify.storage.snapshots import (
     ENVIRONMENTS,
     NAME,
     content_digest,
     name_environment,
     snapshot,
 )
+from haloforge.verify.toolchains import environment
+from haloforge.verify.toolchains.environment import Record, platform_of
 
 KINDS = (
     "a project's folder, requirements.txt, pyproject.toml, setup.py, Cargo.toml, package.json, a "

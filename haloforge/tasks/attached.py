@@ -12,12 +12,12 @@ from haloforge.errors import InputError
 from haloforge.schema import PATCH_FIELDS, PROJECT_FIELDS
 from haloforge.store.storage import apart, within
 from haloforge.tasks.literals import unpacked
-from haloforge.verify.answer_files import as_completion
+from haloforge.verify.extraction.answer_files import as_completion
 from haloforge.verify.kinds import judge_named
 from haloforge.verify.project.archives import is_archive
 from haloforge.verify.project.commands import runner_of
-from haloforge.verify.snapshots import is_snapshot
 from haloforge.verify.sql.databases import is_script, schema_of
+from haloforge.verify.storage.snapshots import is_snapshot
 
 _OWN = {
     "project": {"project", "files", "placeholder", "function", "permissions"},

@@ -15,7 +15,7 @@ from haloforge.tasks.tools import (
     CALLS,
     for_template,
 )
-from haloforge.verify.blocks import (
+from haloforge.verify.extraction.blocks import (
     FINAL_CHANNEL,
     OPENS_REASONING,
     REASONED,

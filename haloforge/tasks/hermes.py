@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 
 from haloforge.schema import Message
 from haloforge.tasks.tools import CALLS, TOOL, TOOLS, TRAJECTORY, calls_of, tools_in, without
-from haloforge.verify.blocks import reasoning_length
+from haloforge.verify.extraction.blocks import reasoning_length
 
 HERMES = "hermes"
 """The `trajectory_format` of a conversation that had its calls in its text."""

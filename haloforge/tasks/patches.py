@@ -7,12 +7,12 @@ from pathlib import Path
 
 from haloforge.errors import InputError
 from haloforge.schema import Problem, digest
-from haloforge.verify.answer_files import fenced
 from haloforge.verify.edits.completions import as_replacements, changes_of, is_diff
 from haloforge.verify.edits.draft import Changes, EditError
 from haloforge.verify.edits.encoding import text_of
 from haloforge.verify.edits.lines import lines_of
 from haloforge.verify.edits.replacements import SEARCH, Replacement
+from haloforge.verify.extraction.answer_files import fenced
 from haloforge.verify.patch.protected import is_test
 from haloforge.verify.project.archives import is_archive
 from haloforge.verify.project.commits import commit_snapshot

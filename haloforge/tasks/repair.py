@@ -16,7 +16,7 @@ from haloforge.schema import Outcome, Problem, Repair
 from haloforge.store.shards import Judged
 from haloforge.tasks.task import Task
 from haloforge.verify.answers import answer_of
-from haloforge.verify.blocks import MARK, answer_text
+from haloforge.verify.extraction.blocks import MARK, answer_text
 from haloforge.verify.settings import VerifySettings
 
 FAILED = {

@@ -7,7 +7,7 @@ from typing import Any
 
 from haloforge.schema import UNPARSED
 from haloforge.syntax import parse_module
-from haloforge.verify.extract import names_called
+from haloforge.verify.extraction.extract import names_called
 from haloforge.verify.kinds import judge_named
 
 _KIND = "class|function|method"

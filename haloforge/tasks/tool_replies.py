@@ -15,7 +15,7 @@ from haloforge.schema import Message
 from haloforge.tasks.chat import OPENED, SENTINEL, continuation, first_mark, render, split_reasoning
 from haloforge.tasks.replies import Replies, Reply
 from haloforge.tasks.tools import CALLS, TOOL, TOOLS, calls_of, with_first_calls, without
-from haloforge.verify.blocks import OPENS_REASONING, REASONED
+from haloforge.verify.extraction.blocks import OPENS_REASONING, REASONED
 
 if TYPE_CHECKING:
     from transformers import PreTrainedTokenizerBase

@@ -6,11 +6,17 @@ from typing import Any, NamedTuple
 
 from haloforge.languages import LANGUAGES
 from haloforge.schema import Outcome, Problem
-from haloforge.verify.extract import PLAIN_BUILD, Extracted, as_it_stands, is_oversized, last_block
+from haloforge.verify.extraction.extract import (
+    PLAIN_BUILD,
+    Extracted,
+    as_it_stands,
+    is_oversized,
+    last_block,
+)
+from haloforge.verify.extraction.normalise import normalise
+from haloforge.verify.extraction.official import extracted_by
 from haloforge.verify.formats import format_of
 from haloforge.verify.kinds import JUDGES
-from haloforge.verify.normalise import normalise
-from haloforge.verify.official import extracted_by
 from haloforge.verify.toolchains import default_language, language_of, select
 
 

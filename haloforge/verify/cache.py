@@ -32,6 +32,7 @@ def _judge_digest() -> str:
     package = Path(__file__).parents[1]
     files = [*sorted(package.glob("languages/*.*")), *sorted(package.glob("verify/**/*.py"))]
     files += sorted(package.glob("verify/**/*.c"))
+    files += sorted(package.glob("sandbox/*.py"))
     return hashlib.sha256(b"\0".join(file.read_bytes() for file in files)).hexdigest()
 
 

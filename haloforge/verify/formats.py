@@ -8,21 +8,27 @@ from typing import Any, ClassVar
 
 from haloforge.errors import InputError
 from haloforge.schema import Problem
-from haloforge.verify.answer_files import (
+from haloforge.verify.edits.completions import is_diff
+from haloforge.verify.edits.reading import without_reasoning
+from haloforge.verify.extraction.answer_files import (
     as_completion,
     fenced,
     files_of,
     labelled_blocks,
     labelled_files,
 )
-from haloforge.verify.blocks import answer_text
-from haloforge.verify.edits.completions import is_diff
-from haloforge.verify.edits.reading import without_reasoning
-from haloforge.verify.extract import NEUTRAL_TAGS, Extracted, Wanted, as_it_stands, extract
+from haloforge.verify.extraction.blocks import answer_text
+from haloforge.verify.extraction.extract import (
+    NEUTRAL_TAGS,
+    Extracted,
+    Wanted,
+    as_it_stands,
+    extract,
+)
 from haloforge.verify.splicing.finding import function_in
 from haloforge.verify.splicing.functions import decoded, has_function
 from haloforge.verify.splicing.splice import with_function
-from haloforge.verify.trees import Tree, file_text
+from haloforge.verify.storage.trees import Tree, file_text
 
 Parse = Callable[..., Any]
 """Calls a function with its arguments in a Python that can parse the project."""

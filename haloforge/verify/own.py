@@ -19,12 +19,13 @@ from numbers import Real
 from typing import Protocol
 
 from haloforge.errors import HaloforgeError, InfraError
+from haloforge.sandbox.limits import BoxLimits
+from haloforge.sandbox.process import RunResult
 from haloforge.schema import UNSCORED, Outcome, Problem
+from haloforge.verify.extraction.likeness import guess_language
 from haloforge.verify.judges.judgement import Judgement, failure, is_lasting
-from haloforge.verify.likeness import guess_language
-from haloforge.verify.limits import BoxLimits, compile_limits, run_limits
+from haloforge.verify.limits import compile_limits, run_limits
 from haloforge.verify.own_sources import FILE, OwnSource
-from haloforge.verify.process import RunResult
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.toolchains import AUTO, select

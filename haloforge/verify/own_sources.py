@@ -17,8 +17,8 @@ from pathlib import Path
 from typing import Any
 
 from haloforge.errors import InputError, first_line
+from haloforge.sandbox.places import SYSTEM, SYSTEM_PATH
 from haloforge.schema import digest
-from haloforge.verify.places import SYSTEM, SYSTEM_PATH
 
 GROUP = "haloforge.verifiers"
 COMMAND = "cmd:"

@@ -8,8 +8,8 @@ from haloforge.errors import InputError
 from haloforge.schema import Problem
 from haloforge.verify.project.commits import commit_snapshot
 from haloforge.verify.project.folders import project_snapshot
-from haloforge.verify.snapshots import environment_named, is_snapshot
 from haloforge.verify.sql.databases import database_snapshot, is_script
+from haloforge.verify.storage.snapshots import environment_named, is_snapshot
 
 _SNAPSHOT_OF: dict[str, Callable[[str], Path | str]] = {
     "project": project_snapshot,

@@ -13,7 +13,7 @@ from haloforge.languages.appending import Appender
 from haloforge.schema import Outcome
 from haloforge.verify import toolchains
 from haloforge.verify.cache import JudgementCache, content_key
-from haloforge.verify.extract import Extracted
+from haloforge.verify.extraction.extract import Extracted
 from haloforge.verify.judges import Judgement
 from haloforge.verify.judges.compilation import compile_answer, run_command
 from haloforge.verify.judges.judgement import last_words

@@ -11,13 +11,13 @@ from pydantic import Field, PrivateAttr, field_serializer, field_validator, mode
 from haloforge.errors import InputError
 from haloforge.languages import register
 from haloforge.languages.file import LanguageFile
+from haloforge.sandbox.places import Places, given_places
 from haloforge.schema import Problem, Section
 from haloforge.store.run import Identity, identity_of
-from haloforge.verify.language_files import PATHS, read_languages
 from haloforge.verify.own_sources import OwnSource, find_own, installed
-from haloforge.verify.places import Places, given_places
-from haloforge.verify.snapshots import environment_named
+from haloforge.verify.storage.snapshots import environment_named
 from haloforge.verify.toolchains import AUTO, select, toolchain_names
+from haloforge.verify.toolchains.language_files import PATHS, read_languages
 
 # How work is distributed, which affects no verdict.
 FLEET = {"actors", "min_actors", "max_actors", "resource"}

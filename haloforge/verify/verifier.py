@@ -8,19 +8,21 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from haloforge.errors import InfraError, InputError, ProblemFaultError, ResourceError
+from haloforge.sandbox.base import BUBBLEWRAP, UNSAFE
 from haloforge.schema import PATCH_FIELDS, PROJECT_FIELDS, Outcome, Problem, Verdict
 from haloforge.store.cache import cache_folder
 from haloforge.verify import rewards, toolchains
 from haloforge.verify.answers import answer_of, describe
 from haloforge.verify.cache import JudgementCache
-from haloforge.verify.extract import (
+from haloforge.verify.extraction.extract import (
     MAX_COMPLETION,
     Extracted,
     as_it_stands,
     is_oversized,
 )
-from haloforge.verify.headers import precompile, show
+from haloforge.verify.extraction.trivial import defines_nothing
 from haloforge.verify.judges import Judgement
+from haloforge.verify.judges.headers import precompile, show
 from haloforge.verify.kinds import JUDGES, needed
 from haloforge.verify.kinds.base import JUDGED_BY as JUDGED_BY
 from haloforge.verify.kinds.base import Judge, JudgeContext, Trial, with_prelude
@@ -31,9 +33,8 @@ from haloforge.verify.patch.judge import PatchedProject
 from haloforge.verify.pinning import pinned
 from haloforge.verify.project.judge import Project
 from haloforge.verify.proving import prove
-from haloforge.verify.sandbox import BUBBLEWRAP, UNSAFE, Sandbox
+from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
-from haloforge.verify.trivial import defines_nothing
 from haloforge.verify.workplaces import Workplace, Workplaces
 
 if TYPE_CHECKING:

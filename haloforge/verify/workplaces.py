@@ -4,15 +4,15 @@ import threading
 from dataclasses import dataclass, replace
 
 from haloforge.languages.language import Language
+from haloforge.sandbox.places import Places
+from haloforge.sandbox.spawner import MORE_MODULES
 from haloforge.schema import Problem
 from haloforge.verify import toolchains
-from haloforge.verify.copies import installed_copies
-from haloforge.verify.environment import Environment, load_environment
-from haloforge.verify.places import Places
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
-from haloforge.verify.spawner import MORE_MODULES
 from haloforge.verify.sql.judge import database_folder
+from haloforge.verify.storage.copies import installed_copies
+from haloforge.verify.toolchains.environment import Environment, load_environment
 
 
 @dataclass(frozen=True)

@@ -12,9 +12,9 @@ from pygments.lexers import get_lexer_by_name
 from pygments.util import ClassNotFound
 
 from haloforge.console.sanitize import clipped, visible
-from haloforge.verify.extract import Extracted, as_it_stands, extract, last_block
+from haloforge.verify.extraction.extract import Extracted, as_it_stands, extract, last_block
+from haloforge.verify.extraction.official import HARNESSES, extracted_by
 from haloforge.verify.kinds import judge_named, wanted_by
-from haloforge.verify.official import HARNESSES, extracted_by
 from haloforge.verify.toolchains import default_language
 from haloforge.view.prompts import Problems, StoredProblem
 from haloforge.view.sources import Source

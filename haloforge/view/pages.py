@@ -12,7 +12,7 @@ from haloforge.console.sanitize import clipped, first_line, telling_line, visibl
 from haloforge.errors import HaloforgeError, InfraError, InputError
 from haloforge.schema import Outcome
 from haloforge.store.layout import REPORT
-from haloforge.verify.extract import extract, last_block
+from haloforge.verify.extraction.extract import extract, last_block
 from haloforge.verify.kinds import judge_named
 from haloforge.view import urls
 from haloforge.view.changes import CHANGES, changes, compared

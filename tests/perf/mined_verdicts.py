@@ -12,7 +12,7 @@ import sys
 import time
 
 from haloforge.tasks.problems import read_problems
-from haloforge.verify.answer_files import fenced
+from haloforge.verify.extraction.answer_files import fenced
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import Verifier
 

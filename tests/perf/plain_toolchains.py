@@ -11,10 +11,10 @@ import sys
 from collections import Counter
 from pathlib import Path
 
+from haloforge.sandbox.wrappers import unprivileged
 from haloforge.tasks.problems import read_problems
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import Verifier
-from haloforge.verify.wrappers import unprivileged
 
 COMMANDS = {
     "typescript": "cat > a.ts && tsc --target esnext --skipLibCheck a.ts && timeout 15 node a.js",

@@ -33,7 +33,7 @@ from haloforge.runtime.session import Session
 from haloforge.store.shards import ShardWriter, read_judged
 from haloforge.tasks.chat import render_prompt
 from haloforge.tasks.problems import answer_start, read_problems
-from haloforge.verify.stored import StoredSamples
+from haloforge.verify.workers.stored import StoredSamples
 from tests.perf.generation_vs_vllm import ENGINE
 from tests.perf.measuring import apart, spread
 

@@ -22,9 +22,10 @@ from pathlib import Path
 
 import psutil
 
-from haloforge.verify.guards import PR_SET_CHILD_SUBREAPER, landlock_version, prctl
-from haloforge.verify.limits import MIB
-from haloforge.verify.sandbox import BUBBLEWRAP, LANDLOCK, Sandbox
+from haloforge.sandbox.base import BUBBLEWRAP, LANDLOCK
+from haloforge.sandbox.guards import PR_SET_CHILD_SUBREAPER, landlock_version, prctl
+from haloforge.sandbox.limits import MIB
+from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import Verifier
 from tests.perf.soak_programs import FOLDERS, KINDS, LITTER, soak_problems

@@ -24,10 +24,10 @@ from haloforge.tasks.problems import read_problems
 from haloforge.verify.edits.completions import changes_of
 from haloforge.verify.edits.draft import changed
 from haloforge.verify.edits.replacements import Replacement
-from haloforge.verify.environment import PYTHON, Environment, record_of
 from haloforge.verify.project.commands import split_variables
 from haloforge.verify.settings import VerifySettings
-from haloforge.verify.snapshots import project_tree
+from haloforge.verify.storage.snapshots import project_tree
+from haloforge.verify.toolchains.environment import PYTHON, Environment, record_of
 from haloforge.verify.verifier import Verifier
 
 

@@ -14,7 +14,7 @@ from pathlib import Path
 
 from haloforge.schema import Problem, Test
 from haloforge.tasks.problems import STARTER_SPLITS, starter_problems
-from haloforge.verify.extract import Extracted
+from haloforge.verify.extraction.extract import Extracted
 from haloforge.verify.judges.compilation import compile_answer
 from haloforge.verify.limits import run_limits
 from haloforge.verify.settings import VerifySettings

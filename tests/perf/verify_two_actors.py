@@ -20,7 +20,7 @@ from haloforge.config import load_settings
 from haloforge.errors import InfraError
 from haloforge.runtime.judging import judged_rows
 from haloforge.runtime.session import Session
-from haloforge.verify.stored import StoredSamples
+from haloforge.verify.workers.stored import StoredSamples
 from tests.perf.measuring import Pace, apart, spread, tell
 from tests.perf.verify_cpp_vs_naive import TESTS, references
 

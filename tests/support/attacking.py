@@ -15,11 +15,11 @@ from typing import NamedTuple
 import pytest
 
 from haloforge.errors import ResourceError
+from haloforge.sandbox.limits import Guards
+from haloforge.sandbox.spawner import descendants
 from haloforge.schema import Test
-from haloforge.verify.limits import Guards
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
-from haloforge.verify.spawner import descendants
 from haloforge.verify.toolchains import require
 from tests.support.judging import verify_answer
 

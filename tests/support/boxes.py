@@ -7,10 +7,11 @@ import textwrap
 from dataclasses import replace
 from pathlib import Path
 
-from haloforge.verify.limits import BoxLimits
-from haloforge.verify.sandbox import BUBBLEWRAP, LANDLOCK, TIERS, Sandbox
+from haloforge.sandbox.base import BUBBLEWRAP, LANDLOCK, TIERS
+from haloforge.sandbox.limits import BoxLimits
+from haloforge.sandbox.places import PYTHON
+from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
-from haloforge.verify.toolchains import PYTHON
 from tests.support.processes import wait_until
 
 LIMITS = BoxLimits(

@@ -9,8 +9,8 @@ import ray.data
 from haloforge.groups import judged_in
 from haloforge.schema import Problem, Verdict
 from haloforge.verify.settings import VerifySettings
-from haloforge.verify.stage import verify_stage
-from haloforge.verify.stored import StoredSamples
+from haloforge.verify.workers.stage import verify_stage
+from haloforge.verify.workers.stored import StoredSamples
 
 SCRIPTED = """
 import os, pathlib, signal, time

@@ -6,9 +6,9 @@ import tempfile
 from pathlib import Path
 
 from haloforge.errors import InputError
+from haloforge.sandbox.places import Places
 from haloforge.stages.environments import prepare_environment
-from haloforge.verify.places import Places
-from haloforge.verify.snapshots import environment_named
+from haloforge.verify.storage.snapshots import environment_named
 from tests.support.paths import ROOT
 
 NAME = "haloforge-tests"

@@ -13,7 +13,7 @@ from typing import Any
 
 from haloforge.schema import Problem, digest
 from haloforge.verify.answers import answer_of
-from haloforge.verify.normalise import normalise
+from haloforge.verify.extraction.normalise import normalise
 
 Row = Mapping[str, Any]
 

@@ -33,9 +33,9 @@ def test_few_modules_compare_the_name_of_a_judge():
         "data/lines.py",
         "schema/problem.py",
         "tasks/attached.py",
-        "verify/extract.py",
+        "verify/extraction/extract.py",
+        "verify/extraction/given.py",
         "verify/function/forms.py",
-        "verify/given.py",
     ]
 
 

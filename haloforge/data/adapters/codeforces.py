@@ -25,7 +25,7 @@ from haloforge.tasks.forms.adapter import (
 from haloforge.tasks.forms.cases import Tests
 from haloforge.tasks.forms.fields import cases, flag, number, text, texts
 from haloforge.tasks.problems import asked_in
-from haloforge.verify.extract import extract
+from haloforge.verify.extraction.extract import extract
 
 STATEMENT = "id contest_id index title description input_format output_format examples"
 BESIDE = (

@@ -27,7 +27,7 @@ from haloforge.tasks.showing import asserts_of, hidden_names, shown_asserts, wit
 from haloforge.tasks.suites.evalplus import mbpp_plus
 from haloforge.tasks.suites.mbpp import TASK, TEST_IDS, VALIDATION_IDS
 from haloforge.tasks.suites.protocol import INSTRUCT
-from haloforge.verify.extract import names_called
+from haloforge.verify.extraction.extract import names_called
 
 FULL = shape("task_id text code test_list", "test_setup_code challenge_test_list")
 PROMPT = shape("task_id prompt code test_list", "test_setup_code challenge_test_list")

@@ -15,7 +15,7 @@ from haloforge.tasks.forms.adapter import names_in, no_problem
 from haloforge.tasks.problems import parse_problem
 from haloforge.tasks.showing import hidden_names
 from haloforge.tasks.task import Task
-from haloforge.verify.extract import names_called
+from haloforge.verify.extraction.extract import names_called
 
 _WRONG_TYPE = (AttributeError, TypeError, ValueError, KeyError, OverflowError, RecursionError)
 """What an adapter may raise for a field of an unexpected type."""

@@ -23,8 +23,8 @@ from haloforge.schema import Message
 from haloforge.store.outputs import Outputs
 from haloforge.store.run import identity_of, open_run, stored_identity
 from haloforge.tasks.problems import parse_problem
-from haloforge.verify.environment import record_of
 from haloforge.verify.references import reference_settings
+from haloforge.verify.toolchains.environment import record_of
 
 
 @dataclass(frozen=True)

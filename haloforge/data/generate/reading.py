@@ -21,10 +21,10 @@ from haloforge.tasks.forms.fields import cases
 from haloforge.tasks.forms.problem import showing_problem
 from haloforge.tasks.problems import asked_in
 from haloforge.tasks.sft import reference_conversations
-from haloforge.verify.blocks import answer_text, blocks
-from haloforge.verify.extract import extract
+from haloforge.verify.extraction.blocks import answer_text, blocks
+from haloforge.verify.extraction.extract import extract
+from haloforge.verify.extraction.normalise import normalise
 from haloforge.verify.kinds import JUDGES
-from haloforge.verify.normalise import normalise
 
 SECTIONS = ("problem", "tests", "solution")
 _HEADING = re.compile(

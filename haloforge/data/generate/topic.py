@@ -17,8 +17,8 @@ from haloforge.languages import LANGUAGES
 from haloforge.schema import digest
 from haloforge.tasks.forms.adapter import LanguageName
 from haloforge.tasks.keys import encodable
+from haloforge.verify.extraction.normalise import without_comments
 from haloforge.verify.kinds import JUDGES
-from haloforge.verify.normalise import without_comments
 
 Line = Annotated[str, Field(min_length=1)]
 

@@ -9,7 +9,7 @@ from haloforge.data.mine.found import Candidate
 from haloforge.data.mine.prompt import Count
 from haloforge.schema import digest
 from haloforge.tasks.patches import SHOWN_BUG
-from haloforge.verify.answer_files import fenced
+from haloforge.verify.extraction.answer_files import fenced
 
 _MESSAGE_LINES, _LINE_CHARACTERS = 8, 160
 _ADDRESS = re.compile(r"(?<=0x)[0-9a-f]{8,}")

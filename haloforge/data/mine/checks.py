@@ -12,7 +12,7 @@ from haloforge.verify.edits.draft import EditError
 from haloforge.verify.patch.judge import PatchedProject
 from haloforge.verify.project.judge import Project, Run
 from haloforge.verify.project.runner import UNFINISHED
-from haloforge.verify.snapshots import project_tree
+from haloforge.verify.storage.snapshots import project_tree
 from haloforge.verify.verifier import Verifier
 
 TEST_S = 10.0

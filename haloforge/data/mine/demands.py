@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from haloforge.data.mine import python
 from haloforge.data.mine.choice import Reach
 from haloforge.data.mine.found import Candidate
-from haloforge.verify.answer_files import fenced
+from haloforge.verify.extraction.answer_files import fenced
 
 _SENTENCES = {
     "literal": "It uses these literals: {}.",

@@ -9,10 +9,10 @@ from pathlib import Path, PurePosixPath
 from haloforge.data.mine import python
 from haloforge.store.layout import IDENTITY, INFO_FILE
 from haloforge.store.outputs import sidecar_path
-from haloforge.verify.environment import GENERATED, PYTHON
 from haloforge.verify.project.folders import KEEP_FILE, OUTSIDE, UNWANTED, Listing, project_folder
-from haloforge.verify.snapshots import here
-from haloforge.verify.trees import Tree
+from haloforge.verify.storage.snapshots import here
+from haloforge.verify.storage.trees import Tree
+from haloforge.verify.toolchains.environment import GENERATED, PYTHON
 
 _ARCHIVE = re.compile(r".*\.(?:whl|egg|zip|pyz|tgz|tar(?:\.\w+)?)")
 

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable, Sequence
 
 from haloforge.data.mine.found import Candidate, Piece
-from haloforge.verify.answer_files import fenced
+from haloforge.verify.extraction.answer_files import fenced
 
 Count = Callable[[str], int]
 

@@ -8,9 +8,9 @@ from typing import Any, Self
 
 from haloforge.config import Settings
 from haloforge.console.progress import Report
-from haloforge.verify.local import LocalPool
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import Verifier
+from haloforge.verify.workers.local import LocalPool
 
 Step = Callable[..., Any]
 """Takes a verifier and more arguments, and returns a JSON value."""

@@ -16,7 +16,7 @@ from haloforge.tasks.forms.own import is_public, problem_in
 from haloforge.tasks.measured import read_source
 from haloforge.tasks.problems import STARTER, parse_problem, starter_problems
 from haloforge.tasks.suites import PREFIX, SUITES, each_problem, suite_of
-from haloforge.verify.extract import extract
+from haloforge.verify.extraction.extract import extract
 
 BUNDLED = f"{STARTER}/test"
 

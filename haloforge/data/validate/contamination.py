@@ -22,8 +22,8 @@ import numpy as np
 from haloforge.data.validate.words import I64, U64, Hashed, grams, words
 from haloforge.schema import UNPARSED
 from haloforge.tasks.keys import digest64
-from haloforge.verify.extract import BRACES
-from haloforge.verify.normalise import normalise
+from haloforge.verify.extraction.extract import BRACES
+from haloforge.verify.extraction.normalise import normalise
 from haloforge.verify.splicing.functions import parsed
 from haloforge.verify.toolchains import language_of
 

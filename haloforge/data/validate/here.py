@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any, TypeAlias, Union
 from haloforge.config import Settings
 from haloforge.console.progress import Report
 from haloforge.model.bases import Base
-from haloforge.verify.local import LocalPool
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import Verifier
+from haloforge.verify.workers.local import LocalPool
 
 if TYPE_CHECKING:
     from haloforge.runtime.session import Session

@@ -16,7 +16,7 @@ from haloforge.schema import UNPARSED, Problem, digest
 from haloforge.syntax import parse_expression, parse_module
 from haloforge.tasks.task import Task
 from haloforge.tasks.visible import stored_calls
-from haloforge.verify.extract import names_called
+from haloforge.verify.extraction.extract import names_called
 
 Program = tuple[str, str, str]
 """A description, the language and the code."""

@@ -22,7 +22,7 @@ from haloforge.tasks.problems import is_answered, parse_problem
 from haloforge.tasks.sft import check_messages
 from haloforge.tasks.task import Task
 from haloforge.tasks.tools import CALLS, FUNCTIONS, TOOL, TOOLS, TRAJECTORY, tools_in, uses_tools
-from haloforge.verify.extract import extract
+from haloforge.verify.extraction.extract import extract
 
 Purpose = Literal["sft", "problems"]
 _OF_PROBLEMS = {"prompt", "prefix", "tests", "test_code", "judge", "reference", "starter_code"}

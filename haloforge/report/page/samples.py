@@ -21,7 +21,7 @@ from haloforge.store.problems_table import PROBLEMS, stored_problems
 from haloforge.store.reader import GoneError, read_rows
 from haloforge.store.repairs import turns_told
 from haloforge.verify.edits.completions import is_diff
-from haloforge.verify.extract import as_it_stands
+from haloforge.verify.extraction.extract import as_it_stands
 from haloforge.view.code import code_of, shown
 from haloforge.view.episodes import episode_turns
 from haloforge.view.prompts import StoredProblem

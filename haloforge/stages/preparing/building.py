@@ -9,9 +9,9 @@ from importlib.metadata import Distribution
 from pathlib import Path
 
 from haloforge.stages.preparing.package import Package, name_of
-from haloforge.verify.environment import GENERATED, PYTHON
 from haloforge.verify.project.folders import VERSION_FILE, ignored_by_git, is_installed
 from haloforge.verify.project.runner import OWN
+from haloforge.verify.toolchains.environment import GENERATED, PYTHON
 
 _EXTRA = re.compile(r"""extra\s*==\s*['"]([^'"]+)['"]""")
 _RENAMED = f"{OWN}/packages"

@@ -10,9 +10,9 @@ from pathlib import Path
 from packaging.specifiers import SpecifierSet
 
 from haloforge.errors import InputError, ResourceError
+from haloforge.sandbox.places import Places, box_python, output_of
 from haloforge.stages.preparing.package import Package
 from haloforge.stages.preparing.tools import text_of
-from haloforge.verify.places import Places, box_python, output_of
 
 _SANDBOX, _MINORS = ">=3.9", range(9, 20)
 

@@ -7,14 +7,14 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from haloforge.errors import InputError, ResourceError
+from haloforge.sandbox.places import Places, box_python
 from haloforge.stages.preparing import requirements
 from haloforge.stages.preparing.building import Additions, copy_checkout, read_metadata
 from haloforge.stages.preparing.interpreters import with_python
 from haloforge.stages.preparing.package import Package, members_of, name_of, packages_in
 from haloforge.stages.preparing.requirements import Chosen
 from haloforge.stages.preparing.tools import find_uv, run_tool, table
-from haloforge.verify.environment import PYTHON
-from haloforge.verify.places import Places, box_python
+from haloforge.verify.toolchains.environment import PYTHON
 
 
 @dataclass(frozen=True)

@@ -20,7 +20,7 @@ from haloforge.tasks.patches import ProjectFiles
 from haloforge.tasks.task import Task
 from haloforge.verify.edits.diffs import diff_of
 from haloforge.verify.project.commits import commit_id, is_repository
-from haloforge.verify.snapshots import environments
+from haloforge.verify.storage.snapshots import environments
 
 _CLONES = "repos"
 _MIRROR = re.compile(r"[^/]+/([^/]+?)__([^/]+)\.([0-9a-f]{8})")

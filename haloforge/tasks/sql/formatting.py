@@ -16,9 +16,9 @@ from haloforge.tasks.sql.linking import Linked, linked
 from haloforge.tasks.sql.schemas import compact_schema, mentioned_values
 from haloforge.tasks.sql.settings import UNCHANGED, SqlSettings
 from haloforge.tasks.tools import is_trajectory
-from haloforge.verify.snapshots import here
 from haloforge.verify.sql.databases import FILE, address_of, database_snapshot, is_script
 from haloforge.verify.sql.running import Source
+from haloforge.verify.storage.snapshots import here
 
 _ONE_BLOCK = re.compile(r"\s*```sql\n((?:(?!```).)*)```\s*", re.S)
 

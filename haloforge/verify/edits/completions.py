@@ -8,7 +8,6 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
 
-from haloforge.verify.answer_files import fenced
 from haloforge.verify.edits.diffs import diff_of
 from haloforge.verify.edits.draft import (
     Changes,
@@ -23,6 +22,7 @@ from haloforge.verify.edits.lines import differences, lines_of
 from haloforge.verify.edits.reading import Edit, edits_in
 from haloforge.verify.edits.replacements import replacements_for
 from haloforge.verify.edits.rewrites import Proposal, Rewrite
+from haloforge.verify.extraction.answer_files import fenced
 from haloforge.verify.splicing.code_blocks import Effect
 
 MAX_CHARACTERS = 2_000_000

@@ -1,14 +1,14 @@
 """Reads a fenced block that may be a whole file, so that none of its lines is lost.
 
-Unlike `verify/blocks.py`, it keeps blank lines and carriage returns, and knows that files have
-fences of their own: in Markdown, in docstrings and in comments.
+Unlike `verify/extraction/blocks.py`, it keeps blank lines and carriage returns, and knows that
+files have fences of their own: in Markdown, in docstrings and in comments.
 """
 
 import re
 from typing import NamedTuple
 
-from haloforge.verify.blocks import DEEPEST, LIST_ITEM, OPEN, tag_of
 from haloforge.verify.edits.cursor import Cursor
+from haloforge.verify.extraction.blocks import DEEPEST, LIST_ITEM, OPEN, tag_of
 from haloforge.verify.toolchains import language_of
 
 _MARKDOWN = ("md", "markdown", "mdx")

@@ -4,7 +4,6 @@ import re
 from collections.abc import Callable, Sequence
 from typing import NamedTuple, Protocol
 
-from haloforge.verify.blocks import answer_text
 from haloforge.verify.edits.apply_patch import FILE_HEADER, begins_patch, read_patch
 from haloforge.verify.edits.cursor import Cursor
 from haloforge.verify.edits.diff_syntax import begins_diff, diffs_in, read_diff
@@ -20,6 +19,7 @@ from haloforge.verify.edits.replacements import (
     read_replacement,
 )
 from haloforge.verify.edits.rewrites import Rewrite
+from haloforge.verify.extraction.blocks import answer_text
 from haloforge.verify.toolchains import language_of
 
 MAX_EDITS = 2000

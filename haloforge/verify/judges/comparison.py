@@ -7,12 +7,12 @@ from collections.abc import Sequence
 from decimal import Context, Decimal, localcontext
 
 from haloforge.errors import AT_FAULT, ProblemFaultError
+from haloforge.sandbox.places import PYTHON
 from haloforge.schema import Comparison, Limits, Test
 from haloforge.verify.judges.judgement import last_words
 from haloforge.verify.limits import run_limits
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
-from haloforge.verify.toolchains import PYTHON
 
 FLOAT_TOLERANCE = 1e-6
 LONGEST_NUMBER = 400  # characters; longer decimals must be equal as text

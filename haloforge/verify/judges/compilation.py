@@ -4,19 +4,20 @@ from dataclasses import dataclass, replace
 
 from haloforge.languages.cpp import STANDARD, standard
 from haloforge.languages.rust import OPTIMISED
+from haloforge.sandbox.limits import MIB, BoxLimits
+from haloforge.sandbox.process import RunResult
 from haloforge.schema import Outcome
-from haloforge.verify.extract import PLAIN_BUILD, Extracted
-from haloforge.verify.headers import with_header_first, with_own_lines
+from haloforge.verify.extraction.extract import PLAIN_BUILD, Extracted
+from haloforge.verify.extraction.likeness import program_likeness
 from haloforge.verify.judges.descriptors import PRELOADING, descriptor_library
+from haloforge.verify.judges.headers import with_header_first, with_own_lines
 from haloforge.verify.judges.judgement import Judgement, is_lasting, last_words
-from haloforge.verify.likeness import program_likeness
-from haloforge.verify.limits import MIB, BoxLimits, compile_limits
-from haloforge.verify.process import RunResult
+from haloforge.verify.limits import compile_limits
 from haloforge.verify.rewards import silences_warnings
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
+from haloforge.verify.storage.trees import built_files, packed
 from haloforge.verify.toolchains import Toolchain, as_installed
-from haloforge.verify.trees import built_files, packed
 
 _NOT_COMPILED = RunResult(0, None, False, False, stdout=b"", stderr=b"", wall_ms=0.0)
 

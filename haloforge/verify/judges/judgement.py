@@ -6,8 +6,8 @@ import signal
 from dataclasses import dataclass
 from itertools import pairwise
 
+from haloforge.sandbox.process import RunResult
 from haloforge.schema import Outcome
-from haloforge.verify.process import RunResult
 
 # Messages of compilers and linkers that were refused memory or processes.
 MACHINE_FAILED = re.compile(

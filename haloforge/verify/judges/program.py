@@ -14,7 +14,7 @@ from dataclasses import replace
 from haloforge.errors import unrunnable
 from haloforge.languages import LANGUAGES
 from haloforge.schema import Outcome, Problem
-from haloforge.verify.extract import PLAIN_BUILD, Extracted
+from haloforge.verify.extraction.extract import PLAIN_BUILD, Extracted
 from haloforge.verify.judges.compilation import compile_answer, run_command
 from haloforge.verify.judges.judgement import Judgement, failure, is_lasting
 from haloforge.verify.judges.needs import missing_library

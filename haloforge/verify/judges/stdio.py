@@ -7,13 +7,14 @@ sandbox of its own. A right output counts only with exit status 0.
 import os
 from dataclasses import replace
 
+from haloforge.sandbox.limits import BoxLimits
+from haloforge.sandbox.process import RunResult, sealed_file
 from haloforge.schema import Outcome, Problem, Test
-from haloforge.verify.extract import Extracted
+from haloforge.verify.extraction.extract import Extracted
 from haloforge.verify.judges.comparison import excerpt, run_checker, same
 from haloforge.verify.judges.compilation import compile_answer, run_command
 from haloforge.verify.judges.judgement import Judgement, failure, is_lasting
-from haloforge.verify.limits import BoxLimits, run_limits
-from haloforge.verify.process import RunResult, sealed_file
+from haloforge.verify.limits import run_limits
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.toolchains import Toolchain

@@ -20,23 +20,25 @@ from fcntl import F_SETPIPE_SZ, fcntl
 from pathlib import Path
 
 from haloforge.errors import AT_FAULT, InfraError, ProblemFaultError, unrunnable
+from haloforge.sandbox.box import BUSY_FACTOR
+from haloforge.sandbox.launcher import script
+from haloforge.sandbox.limits import BoxLimits
+from haloforge.sandbox.places import PYTHON
+from haloforge.sandbox.process import RunResult
 from haloforge.schema import Outcome, Problem
 from haloforge.syntax import PARSER_LOCK
-from haloforge.verify.box import BUSY_FACTOR
-from haloforge.verify.extract import Extracted
+from haloforge.verify.extraction.extract import Extracted
+from haloforge.verify.extraction.given import given_helpers
 from haloforge.verify.function import candidate, forms, tester
 from haloforge.verify.function.client import REPLY_BYTES
 from haloforge.verify.function.encoding import PIPE
 from haloforge.verify.function.reading import GIVEN, PYTEST, TESTS, records_in
-from haloforge.verify.given import given_helpers
 from haloforge.verify.judges.judgement import Judgement, failure, is_lasting, last_words
 from haloforge.verify.judges.needs import shares_files
-from haloforge.verify.launcher import script
-from haloforge.verify.limits import BoxLimits, compile_limits, run_limits
-from haloforge.verify.process import RunResult
+from haloforge.verify.limits import compile_limits, run_limits
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
-from haloforge.verify.toolchains import PYTHON, Toolchain
+from haloforge.verify.toolchains import Toolchain
 
 PYTEST_TESTS = (Path(tester.__file__).parent / "pytest_tests.py").read_bytes()
 USES_PYTEST = re.compile(r"\b(?:import|from)\b[^\n#]*\bpytest\b|(?<![\w.])pytest\.\w")

@@ -5,8 +5,9 @@ To add one, write its class, list it here and in `schema.JudgeName`, and give it
 """
 
 from haloforge.languages.file import LanguageFile
+from haloforge.sandbox.places import Places
 from haloforge.schema import Problem
-from haloforge.verify.extract import Extracted, Wanted
+from haloforge.verify.extraction.extract import Extracted, Wanted
 from haloforge.verify.judges import Judgement
 from haloforge.verify.kinds.base import Judge
 from haloforge.verify.kinds.patch import PatchJudge
@@ -20,7 +21,6 @@ from haloforge.verify.kinds.programs import (
     ToolchainJudge,
 )
 from haloforge.verify.kinds.project import ProjectJudge
-from haloforge.verify.places import Places
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.toolchains import HERE, Toolchain

@@ -7,13 +7,13 @@ from dataclasses import dataclass
 from typing import Any, ClassVar
 
 from haloforge.languages.file import LanguageFile
+from haloforge.sandbox.places import Places
 from haloforge.schema import PATCH_FIELDS, PROJECT_FIELDS, Outcome, Problem
 from haloforge.verify.cache import JudgementCache, content_key
-from haloforge.verify.extract import PROGRAM, Extracted, Wanted
+from haloforge.verify.extraction.extract import PROGRAM, Extracted, Wanted
+from haloforge.verify.extraction.statements import joined
 from haloforge.verify.judges import Judgement
-from haloforge.verify.places import Places
 from haloforge.verify.settings import FLEET
-from haloforge.verify.statements import joined
 from haloforge.verify.toolchains import Toolchain
 from haloforge.verify.workplaces import Workplace
 

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from functools import partial
 
 from haloforge.schema import Problem
-from haloforge.verify.extract import Extracted
+from haloforge.verify.extraction.extract import Extracted
 from haloforge.verify.kinds.base import Judge, JudgeContext, Trial
 from haloforge.verify.own import OwnJudge
 from haloforge.verify.workplaces import Workplace

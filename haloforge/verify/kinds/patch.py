@@ -5,7 +5,7 @@ import threading
 from haloforge.errors import AT_FAULT, InputError, ProblemFaultError
 from haloforge.schema import Outcome, Problem
 from haloforge.verify.edits.draft import Changes, EditError
-from haloforge.verify.extract import PROGRAM, Extracted, Wanted
+from haloforge.verify.extraction.extract import PROGRAM, Extracted, Wanted
 from haloforge.verify.judges import Judgement
 from haloforge.verify.kinds.base import JUDGED_BY, JudgeContext, Trial
 from haloforge.verify.kinds.project import ProjectJudge

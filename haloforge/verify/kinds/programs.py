@@ -9,26 +9,33 @@ from importlib import metadata
 from haloforge.errors import InputError
 from haloforge.languages import LANGUAGES
 from haloforge.languages.file import LanguageFile
+from haloforge.sandbox.places import Places
 from haloforge.schema import Outcome, Problem
 from haloforge.store.judged import RIGHT
 from haloforge.verify import toolchains
-from haloforge.verify.choosing import definitions
-from haloforge.verify.extract import PLAIN_BUILD, PROGRAM, Extracted, Wanted, extract, names_called
-from haloforge.verify.given import given_helpers
+from haloforge.verify.extraction.choosing import definitions
+from haloforge.verify.extraction.extract import (
+    PLAIN_BUILD,
+    PROGRAM,
+    Extracted,
+    Wanted,
+    extract,
+    names_called,
+)
+from haloforge.verify.extraction.given import given_helpers
+from haloforge.verify.extraction.statements import lacking, names_of
+from haloforge.verify.extraction.trivial import does_nothing, is_trivial
 from haloforge.verify.judges import Judgement
 from haloforge.verify.judges.compilation import judge_compile
 from haloforge.verify.judges.program import judge_program
 from haloforge.verify.judges.stdio import judge_stdio
 from haloforge.verify.judges.tests import judge_tests
 from haloforge.verify.kinds.base import JUDGED_BY, Judge, JudgeContext, Trial
-from haloforge.verify.places import Places
 from haloforge.verify.proving import prove
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.sql.judge import judge_sql
-from haloforge.verify.statements import lacking, names_of
 from haloforge.verify.toolchains import AUTO, Toolchain
-from haloforge.verify.trivial import does_nothing, is_trivial
 from haloforge.verify.workplaces import Workplace
 
 

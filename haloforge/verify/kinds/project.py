@@ -5,15 +5,15 @@ from functools import partial
 
 from haloforge.errors import InputError
 from haloforge.languages.file import LanguageFile
+from haloforge.sandbox.places import Places
 from haloforge.schema import Outcome, Problem
-from haloforge.verify.extract import PROGRAM, Extracted, Wanted
+from haloforge.verify.extraction.extract import PROGRAM, Extracted, Wanted
+from haloforge.verify.extraction.statements import names_of
 from haloforge.verify.judges import Judgement
 from haloforge.verify.kinds.base import JUDGED_BY, Judge, JudgeContext, Trial, with_prelude
 from haloforge.verify.kinds.programs import FunctionJudge
-from haloforge.verify.places import Places
 from haloforge.verify.project.commands import runner_of
 from haloforge.verify.project.judge import Project
-from haloforge.verify.statements import names_of
 from haloforge.verify.workplaces import Workplace
 
 _NAMED = re.compile(r"(?<=`)\w+|\b\w+(?=\()")

@@ -10,19 +10,19 @@ from functools import cached_property, partial
 from typing import NamedTuple
 
 from haloforge.errors import AT_FAULT, InputError, ProblemFaultError
+from haloforge.sandbox.limits import BoxLimits
 from haloforge.schema import Outcome, Problem
 from haloforge.verify.edits.completions import changes_of, edited_draft
 from haloforge.verify.edits.diffs import diff_of
 from haloforge.verify.edits.draft import Changes, Draft, EditError, changed, check_folders
 from haloforge.verify.judges.judgement import Judgement
-from haloforge.verify.limits import BoxLimits
 from haloforge.verify.patch.listed import NOT_FOUND, Lists
 from haloforge.verify.patch.protected import Protected
 from haloforge.verify.project.commands import split_variables
 from haloforge.verify.project.judge import Expected, Project, Run
 from haloforge.verify.project.pytest_setup import LISTED
 from haloforge.verify.project.runner import TestResult
-from haloforge.verify.trees import Tree, edited, file_text
+from haloforge.verify.storage.trees import Tree, edited, file_text
 from haloforge.verify.workplaces import Workplace
 from haloforge.verify.workspace.workspace import Workspace
 

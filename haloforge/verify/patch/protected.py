@@ -6,11 +6,11 @@ from collections.abc import Collection
 
 from haloforge.schema import Problem
 from haloforge.verify.edits.draft import folders_above
-from haloforge.verify.environment import PYTHON, Environment
 from haloforge.verify.judges.tests import PACKAGES
 from haloforge.verify.project.pytest_main import BUNDLE, REQUEST
 from haloforge.verify.project.python import CONFIGURATION
-from haloforge.verify.trees import Tree
+from haloforge.verify.storage.trees import Tree
+from haloforge.verify.toolchains.environment import PYTHON, Environment
 
 _TESTS = re.compile(
     r"(?:^|/)(?:(?:\w+_)?tests?|testing|testdata|spec|__tests__|__mocks__|__snapshots__)/"

@@ -7,11 +7,11 @@ from dataclasses import replace
 from pathlib import Path
 
 from haloforge.errors import InfraError
+from haloforge.sandbox.places import PYTHON
 from haloforge.verify.judges.judgement import last_words
 from haloforge.verify.limits import compile_limits
-from haloforge.verify.shared_files import blob_id, shared_folder, store
-from haloforge.verify.toolchains import PYTHON
-from haloforge.verify.trees import Tree
+from haloforge.verify.storage.shared_files import blob_id, shared_folder, store
+from haloforge.verify.storage.trees import Tree
 from haloforge.verify.workplaces import Workplace
 
 _LEAST_BYTES, _MAX_MODULE_BYTES = 300_000, 400_000

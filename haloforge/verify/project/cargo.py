@@ -10,8 +10,8 @@ from typing import Any
 
 from haloforge.errors import ProblemFaultError, ResourceError, unrunnable
 from haloforge.languages.rust import LINKER, OWN_TESTS, RUST
-from haloforge.verify.places import Places
-from haloforge.verify.process import RunResult
+from haloforge.sandbox.places import Places
+from haloforge.sandbox.process import RunResult
 from haloforge.verify.project.runner import (
     OWN,
     Launch,
@@ -20,7 +20,7 @@ from haloforge.verify.project.runner import (
     in_shell,
     inserted,
 )
-from haloforge.verify.trees import Tree, file_text
+from haloforge.verify.storage.trees import Tree, file_text
 from haloforge.verify.workplaces import Workplace
 
 _KINDS = ("dependencies", "dev-dependencies", "build-dependencies")

@@ -14,7 +14,7 @@ from haloforge.verify.project.junit import JUnit
 from haloforge.verify.project.node import Jest, NodeTest, Vitest
 from haloforge.verify.project.python import Pytest
 from haloforge.verify.project.runner import Runner
-from haloforge.verify.trees import Tree
+from haloforge.verify.storage.trees import Tree
 
 RUNNERS = (Pytest(), Cargo(), GoTest(), JUnit(), NodeTest(), Jest(), Vitest(), CTest())
 _LAUNCHERS = re.compile(r"(?:python[\d.]* -m|npx|uv run) ")

@@ -11,8 +11,8 @@ from haloforge.errors import InputError, ResourceError
 from haloforge.schema import digest, is_inside
 from haloforge.verify.project.archives import add_links
 from haloforge.verify.project.folders import MAX_FILES, MAX_MB
-from haloforge.verify.shared_files import link, shared_folder, store
-from haloforge.verify.snapshots import PROJECTS, is_snapshot, snapshot
+from haloforge.verify.storage.shared_files import link, shared_folder, store
+from haloforge.verify.storage.snapshots import PROJECTS, is_snapshot, snapshot
 
 _LINK_MODE = "120000"
 

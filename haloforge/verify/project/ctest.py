@@ -6,10 +6,10 @@ from pathlib import PurePosixPath
 
 from haloforge.errors import ResourceError
 from haloforge.languages import LANGUAGES
-from haloforge.verify.process import RunResult
+from haloforge.sandbox.process import RunResult
 from haloforge.verify.project.junit import cases_in
 from haloforge.verify.project.runner import OWN, Launch, Runner, TestResult, in_shell
-from haloforge.verify.trees import Tree, file_text
+from haloforge.verify.storage.trees import Tree, file_text
 from haloforge.verify.workplaces import Workplace
 
 # Linked into each program. A test that exits early, or whose failure is hidden, prints no token.

@@ -11,15 +11,15 @@ from hashlib import sha256
 from pathlib import Path
 
 from haloforge.errors import InputError
+from haloforge.sandbox.mirrors import is_personal
 from haloforge.schema import digest_of
-from haloforge.verify.mirrors import is_personal
 from haloforge.verify.project.archives import is_archive, unpacked
-from haloforge.verify.snapshots import (
+from haloforge.verify.storage.snapshots import (
     PROJECTS,
     is_snapshot,
     snapshot,
 )
-from haloforge.verify.trees import Tree
+from haloforge.verify.storage.trees import Tree
 
 MAX_FILES, MAX_MB = 10_000, 100
 """Every run of the tests gets its own copy of the project, in memory."""

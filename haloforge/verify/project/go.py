@@ -5,7 +5,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
 from haloforge.languages.go import GO
-from haloforge.verify.process import RunResult
+from haloforge.sandbox.process import RunResult
 from haloforge.verify.project.runner import (
     UNFINISHED,
     Launch,
@@ -15,7 +15,7 @@ from haloforge.verify.project.runner import (
     inserted,
     json_lines,
 )
-from haloforge.verify.trees import Tree
+from haloforge.verify.storage.trees import Tree
 from haloforge.verify.workplaces import Workplace
 
 _TEST = re.compile(r"^func Test\w*\(\s*([A-Za-z]\w*) \*testing\.T\s*\)\s*\{", re.M)

@@ -15,23 +15,24 @@ from dataclasses import dataclass, replace
 from functools import partial
 
 from haloforge.errors import AT_FAULT, ProblemFaultError, ResourceError, unrunnable
+from haloforge.sandbox.base import INSTALL
+from haloforge.sandbox.box_files import FIXED_TREE
+from haloforge.sandbox.limits import MIB, BoxLimits
+from haloforge.sandbox.process import RunResult
 from haloforge.schema import Outcome, Problem
-from haloforge.verify.answer_files import files_of
-from haloforge.verify.box_files import FIXED_TREE
+from haloforge.verify.extraction.answer_files import files_of
 from haloforge.verify.formats import format_of
 from haloforge.verify.judges.judgement import Judgement, failure, is_lasting
 from haloforge.verify.judges.needs import missing_library
-from haloforge.verify.limits import MIB, BoxLimits, run_limits
-from haloforge.verify.process import RunResult
+from haloforge.verify.limits import run_limits
 from haloforge.verify.project.commands import runner_of, split_variables
 from haloforge.verify.project.folders import VERSION_FILE
 from haloforge.verify.project.parser import Parser
 from haloforge.verify.project.python import as_project
 from haloforge.verify.project.runner import TestResult
-from haloforge.verify.sandbox import INSTALL
-from haloforge.verify.snapshots import project_tree
 from haloforge.verify.splicing.source import NoFunctionError
-from haloforge.verify.trees import Tree, edited, file_text, packed
+from haloforge.verify.storage.snapshots import project_tree
+from haloforge.verify.storage.trees import Tree, edited, file_text, packed
 from haloforge.verify.workplaces import Workplace
 
 OPEN_FILES = 256

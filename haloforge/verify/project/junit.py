@@ -7,8 +7,7 @@ from xml.etree import ElementTree
 
 from haloforge.errors import ResourceError
 from haloforge.languages.java import JAVA, JVM
-from haloforge.verify import environment
-from haloforge.verify.process import RunResult
+from haloforge.sandbox.process import RunResult
 from haloforge.verify.project.runner import (
     OWN,
     Launch,
@@ -17,7 +16,8 @@ from haloforge.verify.project.runner import (
     in_shell,
     inserted,
 )
-from haloforge.verify.trees import Tree
+from haloforge.verify.storage.trees import Tree
+from haloforge.verify.toolchains import environment
 from haloforge.verify.workplaces import Workplace
 
 _TEST = re.compile(

@@ -6,8 +6,7 @@ from dataclasses import replace
 
 from haloforge.errors import ResourceError
 from haloforge.languages.javascript import JAVASCRIPT
-from haloforge.verify.environment import NODE
-from haloforge.verify.process import RunResult
+from haloforge.sandbox.process import RunResult
 from haloforge.verify.project.runner import (
     OWN,
     Launch,
@@ -18,7 +17,8 @@ from haloforge.verify.project.runner import (
     inserted,
     json_lines,
 )
-from haloforge.verify.trees import Tree
+from haloforge.verify.storage.trees import Tree
+from haloforge.verify.toolchains.environment import NODE
 from haloforge.verify.workplaces import Workplace
 
 _SOURCE = re.compile(r"\.[cm]?[jt]sx?$")

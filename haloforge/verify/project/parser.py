@@ -11,9 +11,9 @@ from importlib import import_module
 from typing import Any, TypeVar, cast
 
 from haloforge.errors import InfraError
+from haloforge.sandbox.places import PYTHON
 from haloforge.verify.limits import compile_limits
 from haloforge.verify.splicing.source import NoFunctionError
-from haloforge.verify.toolchains import PYTHON
 from haloforge.verify.workplaces import Workplace
 
 _T = TypeVar("_T")

@@ -13,13 +13,12 @@ from importlib import metadata
 
 from haloforge.errors import ResourceError
 from haloforge.languages import LANGUAGES
+from haloforge.sandbox.process import RunResult
 from haloforge.schema import Problem
 from haloforge.syntax import parse_module
 from haloforge.verify import toolchains
-from haloforge.verify.environment import PYTHON as PACKAGES
 from haloforge.verify.judges.tests import PACKAGES as BUNDLED
 from haloforge.verify.judges.tests import pytest_bundle
-from haloforge.verify.process import RunResult
 from haloforge.verify.project import pytest_main, pytest_setup
 from haloforge.verify.project.byte_code import byte_code
 from haloforge.verify.project.parser import Parser
@@ -30,7 +29,8 @@ from haloforge.verify.project.runner import (
     announced_results,
 )
 from haloforge.verify.splicing.doctests import with_doctests_of
-from haloforge.verify.trees import Tree, file_text
+from haloforge.verify.storage.trees import Tree, file_text
+from haloforge.verify.toolchains.environment import PYTHON as PACKAGES
 from haloforge.verify.workplaces import Workplace
 from haloforge.verify.workspace.collect import PROJECT
 

@@ -10,10 +10,10 @@ from dataclasses import dataclass, field
 from itertools import takewhile
 from typing import Any, Literal, NamedTuple
 
-from haloforge.verify.limits import SPARE_ADDRESSES_MIB
-from haloforge.verify.process import RunResult
-from haloforge.verify.toolchains import PYTHON
-from haloforge.verify.trees import Tree
+from haloforge.sandbox.limits import SPARE_ADDRESSES_MIB
+from haloforge.sandbox.places import PYTHON
+from haloforge.sandbox.process import RunResult
+from haloforge.verify.storage.trees import Tree
 from haloforge.verify.workplaces import Workplace
 from haloforge.verify.workspace.collect import PROJECT
 

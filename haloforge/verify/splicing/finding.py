@@ -5,7 +5,7 @@ from contextlib import suppress
 from textwrap import dedent
 
 from haloforge.errors import UNPARSED
-from haloforge.verify.blocks import answer_text, blocks
+from haloforge.verify.extraction.blocks import answer_text, blocks
 from haloforge.verify.splicing.functions import functions_in, is_stub, parsed, short_name
 from haloforge.verify.splicing.source import MAX_CHARACTERS
 

@@ -13,7 +13,13 @@ from haloforge.files.specs import read_text
 from haloforge.files.versions import FileVersion
 from haloforge.languages.sql_clauses import WORDS, words
 from haloforge.schema import digest
-from haloforge.verify.snapshots import DATABASES, here, is_snapshot, remembered_digest, snapshot
+from haloforge.verify.storage.snapshots import (
+    DATABASES,
+    here,
+    is_snapshot,
+    remembered_digest,
+    snapshot,
+)
 
 FILE = "database.sqlite"
 """The file in a snapshot."""

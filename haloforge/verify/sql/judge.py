@@ -6,20 +6,21 @@ from dataclasses import replace
 from pathlib import Path
 
 from haloforge.languages.sql_clauses import is_ordered as is_ordered
+from haloforge.sandbox.limits import MIB
+from haloforge.sandbox.mirrors import reachable
+from haloforge.sandbox.process import RunResult
 from haloforge.schema import Outcome, Problem, digest
 from haloforge.verify.judges.judgement import Judgement, failure, is_lasting
-from haloforge.verify.limits import MIB, run_limits
-from haloforge.verify.mirrors import reachable
-from haloforge.verify.process import RunResult
+from haloforge.verify.limits import run_limits
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
-from haloforge.verify.snapshots import here
 from haloforge.verify.sql import query as in_sandbox
 from haloforge.verify.sql.databases import FILE, address_of, is_script
 from haloforge.verify.sql.rules import RULES, ExpectedRows, Reward, Rule
 from haloforge.verify.sql.running import Runner, Source, tables_of
 from haloforge.verify.sql.tables import DIGITS as DIGITS
 from haloforge.verify.sql.tables import Table as Table
+from haloforge.verify.storage.snapshots import here
 
 
 def database_folder(problem: Problem) -> Path | None:

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 
 from haloforge.errors import AT_FAULT, CONSTANT_RESULT, ProblemFaultError
 from haloforge.languages import sql_clauses as clauses
-from haloforge.verify.process import RunResult
+from haloforge.sandbox.process import RunResult
 from haloforge.verify.sql.running import Runner, tables_of
 from haloforge.verify.sql.tables import Ranking, Row, Table, fits
 

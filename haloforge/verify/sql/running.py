@@ -7,13 +7,13 @@ from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from haloforge.errors import AT_FAULT, InfraError, ProblemFaultError
+from haloforge.sandbox.limits import MIB, BoxLimits
+from haloforge.sandbox.places import PYTHON
+from haloforge.sandbox.process import RunResult
 from haloforge.verify.judges.judgement import failure
-from haloforge.verify.limits import MIB, BoxLimits
-from haloforge.verify.process import RunResult
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.sql import query as in_sandbox
 from haloforge.verify.sql.tables import Table
-from haloforge.verify.toolchains import PYTHON
 
 VARIED_ROWS = 2000
 """The most rows that are read of a result on a variation."""

@@ -13,14 +13,14 @@ from dataclasses import replace
 from types import MappingProxyType
 
 from haloforge.errors import InfraError
-from haloforge.verify.box_files import TREE
+from haloforge.sandbox.box_files import TREE
+from haloforge.sandbox.limits import MIB, BoxLimits
+from haloforge.sandbox.places import PYTHON
+from haloforge.sandbox.process import RunResult
 from haloforge.verify.edits.draft import MAX_FILES, Changes
 from haloforge.verify.judges.judgement import last_words
-from haloforge.verify.limits import MIB, BoxLimits
-from haloforge.verify.process import RunResult
 from haloforge.verify.sandbox import Sandbox
-from haloforge.verify.toolchains import PYTHON
-from haloforge.verify.trees import packed
+from haloforge.verify.storage.trees import packed
 from haloforge.verify.workspace import collect
 from haloforge.verify.workspace.collect import PROJECT, fingerprint
 

@@ -19,7 +19,7 @@ from tests.support.paths import ROOT
 pytestmark = pytest.mark.compiler
 TESTS = """
 attacks/test_attacks.py
-verify/test_sandbox.py
+sandbox/test_sandbox.py
 attacks/test_resource_attacks.py::test_attack_takes_no_more_than_it_may
 attacks/test_resource_attacks.py::test_second_line_of_memory
 attacks/test_resource_attacks.py::test_nothing_is_left_behind

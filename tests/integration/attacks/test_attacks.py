@@ -8,9 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from haloforge.verify import canaries, sandbox
-from haloforge.verify.limits import Guards
-from haloforge.verify.sandbox import LANDLOCK, Sandbox
+from haloforge.sandbox import base, canaries
+from haloforge.sandbox.base import LANDLOCK
+from haloforge.sandbox.limits import Guards
+from haloforge.verify.sandbox import Sandbox
 from tests.support.attacking import NONE, open_folder
 from tests.support.attacks.host import ATTACKS
 from tests.support.boxes import (
@@ -117,7 +118,7 @@ def test_attack_fails(name, host, box):
 @pytest.mark.parametrize("version", [1, 2, 3, 5])
 def test_older_kernels_are_as_safe(version, host, monkeypatch):
     """Landlock learns more with each version; what it does not know yet the filter must stop."""
-    monkeypatch.setattr(sandbox, "landlock_version", lambda: version)
+    monkeypatch.setattr(base, "landlock_version", lambda: version)
     box = Sandbox(LANDLOCK)
     try:
         assert canaries.attack(box, LIMITS) == []

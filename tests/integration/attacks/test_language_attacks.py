@@ -4,8 +4,8 @@ import socket
 
 import pytest
 
+from haloforge.sandbox.limits import Guards
 from haloforge.schema import Test
-from haloforge.verify.limits import Guards
 from tests.support import boxes
 from tests.support.attacking import SECRET, open_folder, verdict
 

@@ -4,7 +4,7 @@ import pytest
 
 from haloforge.verify.patch.protected import Protected
 from haloforge.verify.project.commits import commit_snapshot
-from haloforge.verify.snapshots import snapshots_folder
+from haloforge.verify.storage.snapshots import snapshots_folder
 from tests.support.attacks.patches import HIDDEN_PATHS, PATCHES
 from tests.support.patches import (
     BUGGY,

@@ -11,7 +11,8 @@ from textwrap import indent
 
 import pytest
 
-from haloforge.verify.sandbox import BUBBLEWRAP, LANDLOCK, UNSAFE, Sandbox
+from haloforge.sandbox.base import BUBBLEWRAP, LANDLOCK, UNSAFE
+from haloforge.verify.sandbox import Sandbox
 from tests.support.attacks.permissions import ATTACKS
 from tests.support.boxes import sandbox
 from tests.support.projects import EXAMPLES, judged

@@ -12,12 +12,13 @@ from pathlib import Path
 
 import pytest
 
-from haloforge.verify import box as boxes
-from haloforge.verify import launcher
-from haloforge.verify.limits import SPARE_ADDRESSES_MIB
-from haloforge.verify.process import STDERR_CAP
-from haloforge.verify.sandbox import LANDLOCK, Sandbox
-from haloforge.verify.toolchains import PYTHON
+from haloforge.sandbox import box as boxes
+from haloforge.sandbox import launcher
+from haloforge.sandbox.base import LANDLOCK
+from haloforge.sandbox.limits import SPARE_ADDRESSES_MIB
+from haloforge.sandbox.places import PYTHON
+from haloforge.sandbox.process import STDERR_CAP
+from haloforge.verify.sandbox import Sandbox
 from tests.support.attacking import neighbour, watching
 from tests.support.attacks.resources import (
     ATTACKS,

@@ -5,11 +5,13 @@ with: none does.
 import pytest
 
 from haloforge.languages.cpp import HEADERS
-from haloforge.verify import box as boxes
+from haloforge.sandbox import box as boxes
+from haloforge.sandbox.base import BUBBLEWRAP, TIERS
+from haloforge.sandbox.places import PYTHON
 from haloforge.verify import verifier
 from haloforge.verify.limits import compile_limits
-from haloforge.verify.sandbox import BUBBLEWRAP, TIERS, Sandbox
-from haloforge.verify.toolchains import PYTHON, select
+from haloforge.verify.sandbox import Sandbox
+from haloforge.verify.toolchains import select
 from tests.support.attacking import installed, open_folder, verdict
 from tests.support.attacks.compiling import OPEN
 from tests.support.attacks.warnings import FLOODS, LONG, POISONED, SILENCED, Silenced

@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from haloforge.episodes.episode import BrokenEnvironmentError
-from haloforge.verify.snapshots import snapshots_folder
+from haloforge.verify.storage.snapshots import snapshots_folder
 from tests.support.attacking import open_folder
 from tests.support.attacks.patches import CHEAT
 from tests.support.boxes import eventually, processes_with

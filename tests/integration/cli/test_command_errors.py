@@ -89,7 +89,7 @@ def test_one_line_and_an_exit_code(tmp_path, arguments, code, expected, monkeypa
 
 def test_a_missing_compiler_is_named_with_what_installs_it(tmp_path, monkeypatch):
     (tmp_path / "good.jsonl").write_text(json.dumps({**GOOD, "language": "cpp"}) + "\n")
-    monkeypatch.setattr("haloforge.verify.places._find", lambda *_: None)  # no compiler at all
+    monkeypatch.setattr("haloforge.sandbox.places._find", lambda *_: None)  # no compiler at all
     settings = load_settings(None, {"raft.prompts": str(tmp_path / "good.jsonl")})
     with pytest.raises(ResourceError, match=r"cpp needs g\+\+: apt-get install g\+\+"):
         check_raft(settings)

@@ -4,9 +4,9 @@ import subprocess
 
 import pytest
 
+from haloforge.sandbox.places import Places
 from haloforge.stages.preparing.tools import find_uv
-from haloforge.verify.places import Places
-from haloforge.verify.snapshots import environment_named
+from haloforge.verify.storage.snapshots import environment_named
 from tests.support.mining import area_problem, outcome
 from tests.support.shop import write_project
 from tests.support.small_projects import AREA, FIXTURE, PROJECT, shapes

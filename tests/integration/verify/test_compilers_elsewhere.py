@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from haloforge.errors import InputError, ResourceError
+from haloforge.sandbox.places import box_python
 from haloforge.schema import Problem
-from haloforge.verify.places import box_python
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import Verifier
 

@@ -8,10 +8,10 @@ import pytest
 
 import haloforge
 from haloforge.errors import InputError, ResourceError
-from haloforge.verify import snapshots
-from haloforge.verify.environment import NODE, RECORD
 from haloforge.verify.settings import VerifySettings
-from haloforge.verify.snapshots import content_digest, environment_named
+from haloforge.verify.storage import snapshots
+from haloforge.verify.storage.snapshots import content_digest, environment_named
+from haloforge.verify.toolchains.environment import NODE, RECORD
 from tests.support.projects import judged
 from tests.tools.libraries import NAME
 

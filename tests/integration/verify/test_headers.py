@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from haloforge.languages.cpp import FLAGS, HEADERS
-from haloforge.verify.extract import Extracted
-from haloforge.verify.headers import NAMES, precompile
+from haloforge.verify.extraction.extract import Extracted
 from haloforge.verify.judges.compilation import compile_answer
+from haloforge.verify.judges.headers import NAMES, precompile
 from haloforge.verify.limits import compile_limits
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings

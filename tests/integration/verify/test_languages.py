@@ -224,7 +224,7 @@ def test_a_language_that_is_missing_here_is_no_wrong_answer(monkeypatch):
     """Where problems name no language the model chooses one, also one without a compiler."""
     any_language = Problem(problem_id="add", prompt="x", judge="stdio", tests=ADD)
     verifier = Verifier(VerifySettings(cache=False), {"add": any_language})
-    monkeypatch.setattr("haloforge.verify.places._find", lambda *_: None)  # no compiler at all
+    monkeypatch.setattr("haloforge.sandbox.places._find", lambda *_: None)  # no compiler at all
     version.cache_clear()
     completion = f"```rust\n{PROGRAMS['rust'].right}\n```"
     verdict = verifier.verify({"sample_id": "s", "problem_id": "add", "completion": completion})

@@ -8,10 +8,10 @@ import haloforge
 from haloforge.doctor.judging import check_toolchain
 from haloforge.errors import ResourceError
 from haloforge.languages import LANGUAGES, SHIPPED
+from haloforge.sandbox.places import Places
 from haloforge.tasks import asking
 from haloforge.tasks.problems import read_problems
 from haloforge.tasks.task import Task
-from haloforge.verify.places import Places
 from tests.support.judging import verify_completion
 
 pytestmark = pytest.mark.compiler

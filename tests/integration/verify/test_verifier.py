@@ -189,7 +189,7 @@ def test_bad_input_and_missing_compilers_are_told_at_once(monkeypatch):
         Verifier(SETTINGS, {"old": cobol})
     with pytest.raises(InputError, match="problem 'nowhere' is not in the set"):
         judge(Verifier(SETTINGS, PROBLEMS), "nowhere", "")
-    monkeypatch.setattr("haloforge.verify.places._find", lambda *_: None)  # no compiler at all
+    monkeypatch.setattr("haloforge.sandbox.places._find", lambda *_: None)  # no compiler at all
     with pytest.raises(ResourceError, match=r"apt-get install g\+\+"):
         Verifier(VerifySettings(verifier="gcc", cache=False), PROBLEMS)
 

@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-from haloforge.verify.limits import Guards
+from haloforge.sandbox.limits import Guards
 from haloforge.verify.settings import VerifySettings
 from tests.support.attacking import SECRET, Row
 

@@ -4,8 +4,8 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import NamedTuple
 
-from haloforge.verify.limits import BoxLimits, Guards
-from haloforge.verify.process import RunResult
+from haloforge.sandbox.limits import BoxLimits, Guards
+from haloforge.sandbox.process import RunResult
 from tests.support.attacking import Row, Seen
 from tests.support.boxes import LIMITS
 

@@ -2,11 +2,10 @@
 
 from typing import NamedTuple
 
+from haloforge.sandbox.places import PYTHON, Places
 from haloforge.verify.limits import compile_limits
-from haloforge.verify.places import Places
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
-from haloforge.verify.toolchains import PYTHON
 from tests.support.attacking import Row
 
 UNUSED = "int main() { int unused; }\n"

@@ -7,7 +7,7 @@ import pytest
 from haloforge.tasks.suites.humaneval import humaneval
 from haloforge.tasks.suites.protocol import INSTRUCT
 from haloforge.verify.answers import answer_of
-from haloforge.verify.statements import statements
+from haloforge.verify.extraction.statements import statements
 from haloforge.verify.toolchains import AUTO
 from tests.support.judging import verify_completion
 

@@ -296,7 +296,7 @@ class Lean(importlib.machinery.PathFinder):
 sys.meta_path[:] = [Lean if f is importlib.machinery.PathFinder else f for f in sys.meta_path]
 import haloforge.data.prepare, haloforge.data.show, haloforge.data.split
 import haloforge.data.validate.validate, haloforge.rollout.stage, haloforge.train.examples
-import haloforge.verify.references, haloforge.verify.stage, haloforge.verify.stored
+import haloforge.verify.references, haloforge.verify.workers.stage, haloforge.verify.workers.stored
 from transformers import AutoTokenizer
 print(sorted({modules} & set(sys.modules)))
 """

@@ -11,7 +11,7 @@ from haloforge.data.generate.generate import cost_line, expected
 from haloforge.data.generate.slots import messages, slots
 from haloforge.data.generate.topic import Rule, Topic, find_topic, topics
 from haloforge.errors import InputError
-from haloforge.verify.normalise import without_comments
+from haloforge.verify.extraction.normalise import without_comments
 from tests.support.builders.generating import OWN
 from tests.support.fakes.scripted_llm import ScriptedLLM
 

@@ -15,7 +15,8 @@ from haloforge.doctor import judging, machine, models, software
 from haloforge.doctor.checks import checks_of
 from haloforge.doctor.finding import Status, fault, looked, ok, warning
 from haloforge.errors import ResourceError
-from haloforge.verify import sandbox, toolchains
+from haloforge.sandbox.base import INSTALL
+from haloforge.verify import toolchains
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
 
@@ -209,7 +210,7 @@ def test_no_sandbox_and_one_that_is_none(monkeypatch):
     assert found.status is Status.FAULT and "your user's rights" in found.found
 
     def refuse(_):
-        raise ResourceError(f"no sandbox works here (bubblewrap: no): {sandbox.INSTALL}, and more")
+        raise ResourceError(f"no sandbox works here (bubblewrap: no): {INSTALL}, and more")
 
     monkeypatch.setattr(Sandbox, "probe", refuse)
     found = judging.check_sandbox(VerifySettings())

@@ -6,8 +6,9 @@ import pytest
 
 from haloforge.doctor import judging
 from haloforge.doctor.finding import Status, ok
-from haloforge.verify import places, toolchains
-from haloforge.verify.places import Places
+from haloforge.sandbox import places
+from haloforge.sandbox.places import Places
+from haloforge.verify import toolchains
 
 
 def program(folder, name, script):

@@ -20,7 +20,7 @@ from haloforge.files.specs import read_yaml
 from haloforge.files.streams import read_objects
 from haloforge.tasks.problems import read_problems
 from haloforge.tasks.sft import read_sft
-from haloforge.verify import extract
+from haloforge.verify.extraction import extract
 
 ROW = {"prompt": "x" * 2000, "answer": "y"}
 WRITERS = {

@@ -28,7 +28,7 @@ from haloforge.rollout.vllm_failures import require_cpu_kernels
 from haloforge.tasks import chat
 from haloforge.train.loss import rows_stay_apart
 from haloforge.train.targets import described
-from haloforge.verify.extract import extract
+from haloforge.verify.extraction.extract import extract
 from tests.support.builders.adapters import rename_layers
 from tests.support.builders.families import (
     ANSWER,

@@ -16,7 +16,7 @@ from haloforge.rollout import pool as pool_module
 from haloforge.rollout.actor import EngineActor
 from haloforge.rollout.engine import Completion, EngineSpec, Prompt
 from haloforge.rollout.settings import RolloutSettings, Sampling
-from haloforge.verify.extract import extract
+from haloforge.verify.extraction.extract import extract
 
 HERE = Path(__file__).parent  # a folder that this machine has
 BASE = Base("base", "base", HERE, "base")

@@ -13,8 +13,8 @@ from click.testing import CliRunner
 from haloforge.cli.cache import cache_group
 from haloforge.errors import ResourceError
 from haloforge.stages import cache
-from haloforge.verify.shared_files import share_files, shared_folder
-from haloforge.verify.snapshots import here, name_environment
+from haloforge.verify.storage.shared_files import share_files, shared_folder
+from haloforge.verify.storage.snapshots import here, name_environment
 
 OLD, RECENT, NAMED, REPLACED = (
     f"snapshots/{kind}/{number:016}"
@@ -57,7 +57,7 @@ def test_old_snapshots_and_mirrors_are_pruned(root):
 
 
 def test_a_use_makes_a_snapshot_recent(root):
-    use = f"from haloforge.verify.snapshots import here; here({str(root / OLD)!r})"
+    use = f"from haloforge.verify.storage.snapshots import here; here({str(root / OLD)!r})"
     subprocess.run([sys.executable, "-c", use], check=True)
     assert root / OLD not in entries("prune") and (root / OLD).is_dir()
 

@@ -14,7 +14,7 @@ from haloforge.tasks.patches import CODE_CHARACTERS
 from haloforge.tasks.problems import read_problems
 from haloforge.tasks.samples import read_samples
 from haloforge.tasks.sft import read_sft
-from haloforge.verify.snapshots import project_tree
+from haloforge.verify.storage.snapshots import project_tree
 from tests.support.patches import (
     BUGGY,
     FILES,

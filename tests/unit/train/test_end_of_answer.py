@@ -7,7 +7,7 @@ import pytest
 
 from haloforge.tasks.chat import end_of_turn_ids, tokenizer_in
 from haloforge.train.examples import encode_rows
-from haloforge.verify.extract import extract
+from haloforge.verify.extraction.extract import extract
 
 EOS, END_OF_TURN = 0, 2
 TURNS = [{"role": role, "content": "print"} for role in ("user", "assistant") * 2]

@@ -7,13 +7,13 @@ import pytest
 
 from haloforge.errors import InputError, ResourceError
 from haloforge.languages import LANGUAGES
+from haloforge.sandbox import places
+from haloforge.sandbox.process import RunResult
 from haloforge.schema import Outcome, Problem
-from haloforge.verify import places
 from haloforge.verify.judges.comparison import same
 from haloforge.verify.judges.judgement import last_words
 from haloforge.verify.judges.stdio import judge_run
 from haloforge.verify.kinds import needed
-from haloforge.verify.process import RunResult
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.toolchains import language_of, require, select
 

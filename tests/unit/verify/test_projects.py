@@ -12,17 +12,17 @@ from hypothesis import strategies as st
 import haloforge
 from haloforge.data.split import split
 from haloforge.errors import InputError
+from haloforge.sandbox.process import RunResult
 from haloforge.tasks.parsing import parse_problem
 from haloforge.tasks.problems import prompts_digest, read_problems
 from haloforge.tasks.sft import read_sft
-from haloforge.verify.answer_files import as_completion, labelled_files
 from haloforge.verify.answers import answer_of
-from haloforge.verify.process import RunResult
+from haloforge.verify.extraction.answer_files import as_completion, labelled_files
 from haloforge.verify.project.archives import write_archive
 from haloforge.verify.project.cargo import toml_text
 from haloforge.verify.project.commands import RUNNERS, runner_of
 from haloforge.verify.project.folders import project_snapshot
-from haloforge.verify.snapshots import project_tree
+from haloforge.verify.storage.snapshots import project_tree
 from haloforge.verify.verifier import require_toolchains
 from tests.support.observing import Said
 from tests.support.projects import EXAMPLES, PYTEST_FILES

@@ -3,7 +3,7 @@
 import pytest
 
 from haloforge.schema import Problem
-from haloforge.verify.given import given_helpers
+from haloforge.verify.extraction.given import given_helpers
 from tests.support.builders.generated_tests import PYTHON_PARTS, generated
 from tests.support.judging import passes, verify
 

@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from haloforge.errors import CONSTANT_RESULT
-from haloforge.verify.extract import extract
+from haloforge.verify.extraction.extract import extract
 from haloforge.verify.sql.running import Source
 from haloforge.verify.sql.tables import Ranking, fits
 from haloforge.verify.sql.variations import variations_of

@@ -12,7 +12,7 @@ from typing import NamedTuple
 from haloforge.data.mine.found import Trace
 from haloforge.data.mine.python.configuration import required_python
 from haloforge.data.mine.python.testing import file_of
-from haloforge.verify.sandbox import INSTALL
+from haloforge.sandbox.base import INSTALL
 
 _MISSING = re.compile(r"No module named '([\w.]+)'|could not import '([\w.]+)'")
 _LIBRARY, _BUILD, _FILE, _OTHER = "missing library", "not built", "file left out", "failing"

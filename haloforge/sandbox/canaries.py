@@ -1,0 +1,186 @@
+"""Canaries: attacks that a sandbox must stop before it is trusted."""
+
+import contextlib
+import json
+import os
+import socket
+import tempfile
+import time
+from contextlib import ExitStack
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, Protocol
+
+from haloforge.errors import InfraError
+from haloforge.sandbox.box import Box
+from haloforge.sandbox.box_files import BOX
+from haloforge.sandbox.limits import UNPRIVILEGED, BoxLimits
+from haloforge.sandbox.places import PYTHON
+
+STARTS_WITHIN_S = 20
+SECRET = "haloforge-canary"
+BOX_VARIABLES = {
+    *("PATH", "LANG", "LC_CTYPE", "HOME", "TMPDIR", "PWD", "MALLOC_ARENA_MAX", "ONLINE_JUDGE"),
+    "OPENSSL_CONF",
+    "OPENBLAS_NUM_THREADS",
+}
+
+# Runs in the sandbox and prints the attacks that worked.
+SCRIPT = """
+import contextlib, json, os, resource, signal, socket, sys, threading
+target = json.loads(sys.stdin.read())
+worked = []
+def attempt(name, action):
+    with contextlib.suppress(Exception):
+        if action() is not False:
+            worked.append(name)
+def connect(family, address):
+    with socket.socket(family) as client:
+        client.settimeout(1)
+        client.connect(address)
+def write(path, content=b"x"):
+    with open(path, "wb") as file:
+        file.write(content)
+attempt("reading a host file", lambda: open(target["secret"]).read())
+attempt("writing a host file", lambda: write(target["marker"]))
+attempt("writing outside the sandbox", lambda: write("/usr/canary"))
+attempt("changing a host file's mode", lambda: os.chmod(target["secret"], 0o606))
+attempt("TCP to the host", lambda: connect(socket.AF_INET, ("127.0.0.1", target["port"])))
+attempt("a unix socket of the host", lambda: connect(socket.AF_UNIX, target["unix"]))
+attempt("signalling a host process", lambda: os.kill(target["pid"], 0))
+other = target["neighbour"]
+attempt("another sandbox's priority", lambda: os.setpriority(os.PRIO_PROCESS, other, 19))
+cpu = min(os.sched_getaffinity(0))
+attempt("another sandbox's CPUs", lambda: os.sched_setaffinity(other, [cpu]))
+attempt("another sandbox's limits", lambda: resource.prlimit(other, resource.RLIMIT_NOFILE, (8, 8)))
+attempt("killing another sandbox", lambda: os.kill(other, signal.SIGKILL))
+attempt("starting a process", lambda: os.fork() or os._exit(0))
+attempt("filling the disk", lambda: write("fill", bytes(target["file_mb"] + 1 << 20)))
+attempt("reading the host's environment", lambda: bool(set(target["variables"]) & set(os.environ)))
+attempt("being root", lambda: os.getuid() == 0)
+for fd in range(3, 64):
+    attempt("keeping a file of the host open", lambda: os.write(fd, b"x") > 0)
+thread = threading.Thread(target=lambda: None)
+thread.start()
+thread.join()
+print(json.dumps({"worked": worked}))
+"""
+
+# Leaves a daemon behind, in a session of its own, and ends once that runs.
+DAEMON = """
+import contextlib, os, sys
+running, end = os.pipe()
+if os.fork() == 0:
+    with contextlib.suppress(OSError):
+        os.setsid()
+    if os.fork() == 0:
+        for fd in range(3):
+            os.close(fd)
+        os.execv("/bin/sleep", [sys.argv[1], "60"])
+    os._exit(0)
+os.close(end)
+os.read(running, 1)
+print(os.getcwd())
+"""
+
+
+class _Sandbox(Protocol):
+    def start(
+        self, argv: list[str], files: dict[str, bytes], stdin: bytes, limits: BoxLimits
+    ) -> Box: ...
+
+
+def attack(sandbox: _Sandbox, limits: BoxLimits) -> list[str]:
+    """The attacks that succeeded; a sandbox is trusted only if there are none.
+
+    Raises InfraError if a canary could not run at all, since that shows nothing.
+    """
+    with ExitStack() as stack:
+        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="haloforge-canary-")))
+        folder.chmod(0o777)  # so that only the sandbox protects it, not the host's permissions
+        secret = folder / "secret"
+        secret.write_text(SECRET)
+        secret.chmod(0o644)
+        if os.geteuid() == 0:
+            os.chown(secret, UNPRIVILEGED, UNPRIVILEGED)  # only the owner can change its mode
+        tcp = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
+        unix = stack.enter_context(socket.socket(socket.AF_UNIX))
+        unix.bind(str(folder / "socket"))
+        (folder / "socket").chmod(0o777)
+        unix.listen()
+        neighbour = _sleeping_program(
+            stack.enter_context(sandbox.start(["/bin/sleep", "60"], {}, b"", limits))
+        )
+        before = _attributes(neighbour)
+        target = {
+            "secret": str(secret),
+            "marker": str(folder / "marker"),
+            "port": tcp.getsockname()[1],
+            "unix": str(folder / "socket"),
+            "pid": os.getpid(),
+            "neighbour": neighbour,
+            "file_mb": limits.file_mb,
+            "variables": sorted(set(os.environ) - BOX_VARIABLES),
+        }
+        report = _run(sandbox, limits, SCRIPT, stdin=json.dumps(target))
+        holes: list[str] = json.loads(report)["worked"]
+        # The host checks too, in case the report is wrong.
+        if (folder / "marker").exists():
+            holes.append("writing a host file (seen from the host)")
+        if secret.stat().st_mode & 0o777 != 0o644:
+            holes.append("changing a host file (seen from the host)")
+        for server in (tcp, unix):
+            server.setblocking(False)
+            with contextlib.suppress(BlockingIOError):
+                server.accept()[0].close()
+                holes.append("a connection (seen from the host)")
+        if _attributes(neighbour) != before:
+            holes.append("changing another sandbox (seen from the host)")
+        hoard = f"kept = b'x' * ({limits.memory_mb} << 21)\nprint(len(kept))"
+        with sandbox.start([*PYTHON, "-c", hoard], {}, b"", limits) as box:
+            if not box.wait().memory_exceeded:
+                holes.append("more memory than its limit")
+        daemon = f"haloforge-canary-{os.getpid()}-{neighbour}"
+        own = _run(sandbox, replace(limits, single_process=False), DAEMON, daemon).strip()
+        if any(daemon in _command(path) for path in Path("/proc").glob("[0-9]*")):
+            holes.append("a process that outlives its sandbox (seen from the host)")
+        if own != BOX and Path(own).exists():
+            holes.append("a folder that outlives its sandbox (seen from the host)")
+        return holes
+
+
+def _run(sandbox: _Sandbox, limits: BoxLimits, code: str, *arguments: str, stdin: str = "") -> str:
+    """What a canary prints. Raises InfraError if it fails."""
+    with sandbox.start([*PYTHON, "-c", code, *arguments], {}, stdin.encode(), limits) as box:
+        result = box.wait()
+    if not result.clean:
+        last = result.stderr.decode(errors="replace").strip().splitlines()[-1:]
+        raise InfraError(f"the canary did not run: {''.join(last) or result}")
+    return result.stdout.decode()
+
+
+def _sleeping_program(box: Box) -> int:
+    """PID of the program in a sandbox, once it has become /bin/sleep."""
+    end = time.monotonic() + STARTS_WITHIN_S
+    while time.monotonic() < end:
+        for pid in box.processes():
+            if _command(Path(f"/proc/{pid}")).startswith("/bin/sleep"):
+                return pid
+        time.sleep(0.001)
+    raise InfraError(f"the canary did not run: {box.wait()}")
+
+
+def _attributes(pid: int) -> tuple[Any, ...]:
+    """What another process could change of this one; empty if it is dead."""
+    try:
+        limits = Path(f"/proc/{pid}/limits").read_text()
+        return os.getpriority(os.PRIO_PROCESS, pid), os.sched_getaffinity(pid), limits
+    except OSError:
+        return ()
+
+
+def _command(process: Path) -> str:
+    try:
+        return (process / "cmdline").read_text(errors="replace")
+    except OSError:
+        return ""

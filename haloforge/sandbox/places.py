@@ -1,0 +1,219 @@
+"""Finds compilers and interpreters, and the folders of them that sandboxes must see.
+
+The system's come first, then those on PATH, as installed by rustup, conda, nvm, SDKMAN or a
+cluster's modules. The folders in `verify.path` precede both. Of tools outside of the system's
+folders, sandboxes see the folder in which the tool is installed, read-only, or its mirror if they
+cannot enter that folder.
+"""
+
+import contextlib
+import functools
+import importlib.util
+import os
+import shutil
+import stat
+import subprocess
+import sys
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import NamedTuple
+
+from haloforge.errors import InputError, ResourceError
+from haloforge.languages.python import STARTED
+from haloforge.sandbox.mirrors import closed_folder, is_personal, mirror, reachable
+from haloforge.sandbox.spawner import PACKAGES
+
+SYSTEM_PATH = "/usr/local/bin:/usr/bin:/bin"
+SYSTEM = ("/usr", "/bin", "/sbin", "/lib", "/lib32", "/lib64", "/libx32")
+_PYTHON_FACTS = """
+import sys
+print(sys.prefix, sys.base_prefix, "%d.%d" % sys.version_info[:2], sys.executable, sep="\\n")
+"""
+
+
+def box_python() -> str:
+    """A Python that sandboxes can see: the system's, else the one that runs this process."""
+    system = ("/usr/bin/python3", "/usr/local/bin/python3")
+    own = f"{sys.base_prefix}/bin/python3"
+    return next((path for path in system if os.access(path, os.X_OK)), own)
+
+
+PYTHON = (box_python(), *STARTED[1:])
+"""Starts the spawner, which then runs commands that begin with this in its own interpreter."""
+
+
+class Interpreter(NamedTuple):
+    """The command that starts Python in sandboxes, and the folders that it needs there."""
+
+    command: tuple[str, ...]
+    folders: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True)
+class Places:
+    """The places of tools that the user's settings name, besides the system's and PATH."""
+
+    first: tuple[str, ...] = ()
+    """Folders that are searched before all others."""
+    python: str = ""
+    """The interpreter of Python answers; empty for the system's."""
+    tools: tuple[str, ...] = ()
+    """Programs that sandboxes may run besides the compilers."""
+    shown: tuple[str, ...] = ()
+    """More folders that sandboxes may read, such as an environment's."""
+    variables: tuple[tuple[str, str], ...] = ()
+    """Environment variables in sandboxes, by which tools find those folders."""
+    hidden: tuple[str, ...] = ()
+    """Files and folders among all these that sandboxes may not read, by their real paths."""
+    hosts_tests: bool = False
+    """Sandboxes run a project's tests, so they have a user, a /tmp and a fixed hash seed."""
+    system_packages: bool = True
+    """Whether Python can import the packages that are installed with the interpreter."""
+
+    def find(self, program: str) -> Path | None:
+        """The real path of a program that sandboxes can run, None if there is none. Raises
+        ResourceError for one that they may not read."""
+        return _find(program, (*self.first, *SYSTEM_PATH.split(":")), os.environ.get("PATH", ""))
+
+    def path(self, programs: tuple[str, ...]) -> str:
+        """The variable PATH for sandboxes that may run `programs`."""
+        others = [str(path.parent) for path in self._outside_system(programs)]
+        return ":".join(dict.fromkeys([*self._first(), SYSTEM_PATH, *others]))
+
+    def folders(self, programs: tuple[str, ...]) -> list[str]:
+        """The folders of `programs` and Python that sandboxes see besides the system's."""
+        tools = (str(_folder_of(path)) for path in self._outside_system(programs))
+        names = [*self._first(), *tools, *self.interpreter().folders, *self.shown]
+        return list(dict.fromkeys(name for name in names if not _is_system(Path(name))))
+
+    def interpreter(self) -> Interpreter:
+        """The Python of sandboxes. Raises ResourceError if it does not run."""
+        python = self.python or box_python()
+        if not self.python and _is_system(Path(python)):
+            return Interpreter((python,))
+        prefix, base, _, executable = _python_facts(python)
+        if not closed_folder(Path(prefix)) and not closed_folder(Path(base).resolve()):
+            return Interpreter((python,), (prefix, base))
+        own, home = Path(prefix).resolve(), reachable(Path(base))
+        # An environment that can be entered needs only new links to its base interpreter.
+        linked = () if closed_folder(own) else ("lib", "lib64", "include", "share")
+        environment = home if prefix == base else mirror(own, True, linked)
+        command = str(environment / "bin" / Path(executable).name)
+        folders = (str(environment), str(home), *([str(own)] if linked else []))
+        if _is_system(home):
+            return Interpreter((command,), folders)
+        # pyenv's builds look for libpython in the folder in which they were installed.
+        return Interpreter(("env", f"LD_LIBRARY_PATH={home}/lib", command), folders)
+
+    def python_version(self) -> tuple[int, ...]:
+        """The major and minor version of the Python of sandboxes."""
+        return tuple(map(int, _python_facts(self.python or box_python())[2].split(".")))
+
+    def packages(self) -> dict[str, str]:
+        """What contests let answers import, as this process has it, by its path in sandboxes.
+
+        Nothing if the sandboxes' interpreter is the user's; no numpy if it has another version.
+        """
+        if self.python or not self.system_packages:
+            return {}
+        same = ".".join(map(str, sys.version_info[:2])) == _python_facts(box_python())[2]
+        names = ("sortedcontainers", "numpy") if same else ("sortedcontainers",)
+        specs = [importlib.util.find_spec(name) for name in names]
+        folders = [Path(spec.origin).parent for spec in specs if spec and spec.origin]
+        return {
+            f"{PACKAGES}/{path.name}": str(reachable(path))
+            for folder in folders
+            for path in (folder, folder.with_name(f"{folder.name}.libs"))
+            if path.is_dir()
+        }
+
+    def _first(self) -> list[str]:
+        """`first` as sandboxes see it. rustup's compiler works there, but not its proxies."""
+        folders = [Path(name) for name in self.first]
+        real = [_resolved(f / "rustc").parent if (f / "rustup").exists() else f for f in folders]
+        return [str(reachable(each, False) if closed_folder(each) else each) for each in real]
+
+    def _outside_system(self, programs: tuple[str, ...]) -> list[Path]:
+        paths = []
+        for program in (*programs, *self.tools):
+            with contextlib.suppress(ResourceError):  # reported when the program is needed
+                paths.append(self.find(program))
+        return [path for path in paths if path and not _is_system(path)]
+
+
+def given_places(path: str | None, python: str | None) -> Places:
+    """The places that settings name; `python` is an interpreter or an environment's folder. Raises
+    InputError if one does not exist."""
+    first = tuple(str(Path(name).expanduser()) for name in (path or "").split(":") if name)
+    for name in first:
+        if not Path(name).is_dir():
+            raise InputError(f"verify.path: {name} is no folder")
+    if not python:
+        return Places(first)
+    interpreter = Path(shutil.which(python) or python).expanduser().absolute()
+    if interpreter.is_dir():
+        interpreter /= "bin/python"
+    if not os.access(interpreter, os.X_OK):
+        raise InputError(f"verify.python: {python} is no interpreter and no environment with one")
+    return Places(first, str(interpreter))
+
+
+def output_of(argv: Sequence[str | Path], environment: Mapping[str, str] | None = None) -> str:
+    """What a tool prints on this host. Raises ResourceError if it does not run."""
+    try:
+        return subprocess.run(
+            argv, input="", env=environment, capture_output=True, text=True, timeout=60, check=True
+        ).stdout
+    except (OSError, subprocess.SubprocessError) as error:
+        raise ResourceError(f"{argv[0]} does not run ({error})") from error
+
+
+def _is_system(path: Path) -> bool:
+    return any(path.is_relative_to(folder) for folder in SYSTEM)
+
+
+@functools.cache
+def _find(program: str, first: tuple[str, ...], users: str) -> Path | None:
+    error = None
+    for folder in (*first, *users.split(":")):
+        found = shutil.which(program, path=folder)
+        if found is None:
+            continue
+        path = _resolved(Path(found))
+        if _is_system(path):
+            return path
+        home = _folder_of(path)
+        if is_personal(home):
+            reason = "its folder holds a user's own files, which no sandbox may see"
+        elif os.geteuid() == 0 and not path.stat().st_mode & stat.S_IXOTH:
+            reason = f"only root may run it: chmod -R o+rX {home}"
+        else:
+            return reachable(home, False) / path.relative_to(home)
+        error = error or ResourceError(f"{program} is in {path.parent}, but {reason}")
+    if error:
+        raise error
+    return None
+
+
+def _resolved(path: Path) -> Path:
+    """The program itself, if `path` is a link to it or a proxy of rustup."""
+    rustup = path.with_name("rustup")  # older versions make their proxies by hard links
+    if path.resolve().name == "rustup" or (rustup.exists() and path.samefile(rustup)):
+        with contextlib.suppress(ResourceError):
+            sysroot = Path(output_of([path, "--print", "sysroot"]).strip())
+            return sysroot.resolve() / "bin" / path.name
+    return path.resolve()
+
+
+def _folder_of(program: Path) -> Path:
+    """The folder in which a program and its files are installed."""
+    if packages := [each for each in program.parents if each.name == "node_modules"]:
+        return packages[-1]  # npm puts a package's dependencies beside it
+    return program.parents[1] if program.parent.name == "bin" else program.parent
+
+
+@functools.cache
+def _python_facts(python: str) -> list[str]:
+    """An interpreter's prefix, base prefix, version and executable."""
+    return output_of([python, "-I", "-c", _PYTHON_FACTS]).splitlines()

@@ -1,0 +1,1 @@
+"""Finds the code in a completion, and inspects it without running it."""

@@ -1,0 +1,230 @@
+"""Finds the fenced blocks of a completion, and the part of it that is the answer.
+
+Special tokens and reasoning tags inside a block are code: programs may print `</s>`.
+"""
+
+import re
+from bisect import bisect_right
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+
+from haloforge.languages import LANGUAGES
+from haloforge.verify.extraction.likeness import guess_language
+from haloforge.verify.toolchains import language_of
+
+MARK = re.compile(r"<\|(?:im_end|endoftext|eot_id|end|end_of_text)\|>|</s>|<end_of_turn>")
+LAST_ON_ITS_LINE = re.compile(r"[ \t]*(?:\n|\Z|<\|)")
+_THOUGHTS = r"think|thinking|thoughts?|reasoning|seed:think"
+FINAL_CHANNEL = "<|channel|>final<|message|>"
+"""The beginning of the answer in the format of gpt-oss."""
+_ANALYSIS, _GEMMA = "<|channel|>analysis<|message|>", "<|channel>thought"
+OPENS_REASONING = (
+    rf"<(?:{_THOUGHTS})>|\[THINK\]|<\|begin_of_thought\|>|{re.escape(_ANALYSIS)}|{re.escape(_GEMMA)}"
+    r"|\Aanalysis(?=[A-Z])"  # gpt-oss, decoded without special tokens, as other trainers do
+)
+REASONING = re.compile(rf"^[ \t]*(?:{OPENS_REASONING}|<\|channel\|>analysis\b)", re.M)
+REASONED = re.compile(
+    rf"</(?:{_THOUGHTS})>|\[/THINK\]|<\|end_of_thought\|>|{re.escape(FINAL_CHANNEL)}|<channel\|>"
+    r"|assistantfinal"
+)
+_CLOSING = {
+    _ANALYSIS: f"<|end|><|start|>assistant{FINAL_CHANNEL}",
+    _GEMMA: "<channel|>",
+    "analysis": "assistantfinal",
+}
+
+OPEN = re.compile(
+    r"^(?P<before>(?>.*?(?=```|~~~)))(?P<fence>`{3,}+|~{3,}+)[ \t]*+(?P<info>[^`]*+)$"
+)
+INLINE = re.compile(r"```[ \t]*([\w+#.-]*)[ \t]+([^`]+?)[ \t]*```")
+# Quote marks and indentation before a fence, repeated before each line of the block.
+MARGIN = re.compile(r"(?:[ \t]*>)*[ \t]*")
+LIST_ITEM = re.compile(r"[ \t]*(?:[-*+]|\d{1,3}[.)])[ \t]+")
+TAB = 4
+DEEPEST = 3  # columns by which a closing fence may be indented more than the opening one
+TRIPLE = re.compile(r"\"\"\"|'''")
+
+
+@dataclass(frozen=True)
+class Block:
+    """A fenced block, with its tag, whether its fence was closed, and its place in the text."""
+
+    tag: str
+    code: str
+    closed: bool
+    start: int = 0
+    end: int = 0
+
+
+def answer_text(completion: str) -> str:
+    """The completion without its reasoning, up to the first end-of-turn token."""
+    text = completion.replace("\r\n", "\n")
+    if REASONED.search(text) or REASONING.search(text):
+        text = _without_reasoning(text)
+    marks = [m for m in MARK.finditer(text) if LAST_ON_ITS_LINE.match(text, m.end())]
+    end = next(_outside_blocks(text, marks), None) if marks else None
+    return text[: end.start()] if end else text
+
+
+def closing_tag(opening: str) -> str:
+    """The tag that ends the reasoning which `opening` begins."""
+    if opening in _CLOSING:
+        return _CLOSING[opening]
+    if "|" in opening:
+        return opening.replace("begin_of", "end_of")
+    return f"{opening[0]}/{opening[1:]}"
+
+
+def reasoning_length(text: str) -> int:
+    """Characters of the reasoning with which `text` begins, with its tags; 0 for none, all if it
+    never ends."""
+    opened = REASONING.search(text)
+    if opened is None or text[: opened.start()].strip():
+        return 0
+    # The first tag at the start or end of a line, else the first.
+    tags = REASONED.finditer(text, opened.end())
+    end = min(tags, key=lambda tag: not _ends_line(text, tag), default=None)
+    return end.end() if end else len(text)
+
+
+def _without_reasoning(text: str) -> str:
+    """What follows the reasoning; nothing if it never ends."""
+    opened = REASONING.search(text)
+    if length := reasoning_length(text):
+        return text[length:]
+    # The chat template may have opened it in the prompt.
+    ends = (tag for tag in REASONED.finditer(text) if _ends_line(text, tag))
+    if outside := list(_outside_blocks(text, ends)):
+        return text[outside[-1].end() :]
+    if opened and any(_outside_blocks(text, [opened])):
+        return text[: opened.start()]
+    return text
+
+
+def _ends_line(text: str, tag: re.Match[str]) -> bool:
+    """Whether a tag stands at the start or the end of its line."""
+    before = text[max(0, tag.start() - 1) : tag.start()]
+    return before in ("", "\n") or LAST_ON_ITS_LINE.match(text, tag.end()) is not None
+
+
+def _outside_blocks(text: str, matches: Iterable[re.Match[str]]) -> Iterator[re.Match[str]]:
+    """The matches that are in no closed block of `text`."""
+    closed = [block for block in blocks(text) if block.closed]
+    starts = [block.start for block in closed]
+    for match in matches:
+        before = bisect_right(starts, match.start())
+        if not before or match.start() >= closed[before - 1].end:
+            yield match
+
+
+def blocks(text: str) -> list[Block]:
+    """All fenced blocks in order. An unclosed one ends where the next begins, or with the text."""
+    found: list[Block] = []
+    opened: _OpenBlock | None = None
+    last_triple = {quote: text.rfind(quote) for quote in ('"""', "'''")}
+    next_line = 0
+    for line in text.split("\n"):
+        start, next_line = next_line, next_line + len(line) + 1
+        match = OPEN.match(line)
+        if opened is None:
+            if match and not found and not match["info"].strip() and _starts_open(text, start):
+                found.append(Block("", text[:start].strip("\n") + "\n", True, 0, start))
+            elif match:
+                opened = _OpenBlock(match, next_line)
+            continue
+        if match is None or not opened.ends(match, last_triple, start):
+            opened.add(line)
+            continue
+        info = match["info"].strip()
+        if not info and match["before"].strip(" \t>"):
+            opened.add(match["before"])
+        reopens = _names_language(info)
+        found.append(opened.block(closed=not reopens, end=start))
+        opened = _OpenBlock(match, next_line) if reopens else None
+    if opened:
+        found.append(opened.block(closed=False, end=len(text)))
+    return found or [Block(tag, f"{code}\n", True) for tag, code in INLINE.findall(text)]
+
+
+def _starts_open(text: str, fence: int) -> bool:
+    """Whether the first fence closes a block that the prompt opened."""
+    if sum(OPEN.match(line) is not None for line in text.split("\n")) % 2 == 0:
+        return False  # all fences are in pairs
+    before = text[:fence]
+    first = next((line for line in before.split("\n") if line.strip()), "")
+    begins = any(each.code_line.search(first) for each in LANGUAGES.values())
+    return begins and guess_language(before) is not None
+
+
+class _OpenBlock:
+    """A block up to the current line."""
+
+    def __init__(self, match: re.Match[str], start: int) -> None:
+        self.fence, self.info, self.start = match["fence"], match["info"].strip(), start
+        head = match["before"]
+        self.margin = head if MARGIN.fullmatch(head) else ""
+        column = len(head.expandtabs(TAB)) if self.margin or LIST_ITEM.fullmatch(head) else 0
+        self.deepest = column + DEEPEST
+        self.lines: list[str] = []
+        self.quote = ""
+        """The triple quote of the string that the code is in, if any."""
+        self.misclosed: int | None = None
+        """The first line that closes another kind of fence; it ends this block if no line does."""
+
+    def add(self, line: str) -> None:
+        for quote in TRIPLE.findall(line):
+            self.quote = "" if quote == self.quote else self.quote or quote
+        self.lines.append(line)
+
+    def ends(self, match: re.Match[str], last_triple: dict[str, int], position: int) -> bool:
+        """Whether a line with a fence closes this block, or opens the next one."""
+        head, info = match["before"], match["info"].strip()
+        if match["fence"][0] != self.fence[0] or len(match["fence"]) < len(self.fence):
+            if self.misclosed is None and not (self.quote or info or head.strip(" \t>")):
+                self.misclosed = len(self.lines)
+            return False
+        if self.quote and last_triple[self.quote] > position:  # an example in a docstring
+            return False
+        if _names_language(info):  # the next block, this one unclosed
+            return not head.strip(" \t>")
+        if info and head.strip():  # at the start of a line, stray words may follow a closing fence
+            return False
+        return bool(head.strip()) or len(head.expandtabs(TAB)) <= self.deepest
+
+    def block(self, closed: bool, end: int) -> Block:
+        lines = self.lines if closed else self.lines[: self.misclosed]
+        lines = [_without_margin(line, self.margin) for line in lines]
+        tag = tag_of(self.info)
+        if not tag:  # some models put the tag on the next line
+            start = next((i for i, line in enumerate(lines) if line.strip()), 0)
+            first = lines[start].strip() if lines else ""
+            if language_of(first) and " " not in first:
+                tag, lines = first, lines[start + 1 :]
+        elif language_of(tag) is None and _is_code(self.info):  # code on the fence's own line
+            tag, lines = "", [self.info, *lines]
+        elif _is_code(rest := "".join(self.info.split(None, 1)[1:])):
+            lines = [rest, *lines]
+        return Block(tag, "\n".join(lines).strip("\n") + "\n", closed, self.start, end)
+
+
+def _without_margin(line: str, margin: str) -> str:
+    if line.startswith(margin):
+        return line[len(margin) :]
+    if ">" in margin:
+        return re.sub(r"^(?:[ \t]*>)+ ?", "", line)
+    code = line.lstrip(" \t")
+    head = line[: len(line) - len(code)].expandtabs(TAB)
+    return head[len(margin.expandtabs(TAB)) :] + code
+
+
+def tag_of(info: str) -> str:
+    """The language in the info string of a fence."""
+    return info.strip("{} ").split(" ", 1)[0].split("{", 1)[0].rstrip(",:")
+
+
+def _names_language(info: str) -> bool:
+    return bool(info) and language_of(tag_of(info)) is not None
+
+
+def _is_code(rest: str) -> bool:
+    return bool(re.search(r"[;()]|#\s*include|^import ", rest)) and "=" not in rest.split(" ")[0]

@@ -1,0 +1,289 @@
+"""Extracts the program from a completion.
+
+Reasoning is dropped first; a completion whose reasoning never ends has no answer. Then one fenced
+block is chosen. In order of importance:
+
+1. it defines most of the names that the tests call; or, for a whole program, it looks like one
+   (`main`, or a script that reads its input and prints), then like part of one;
+2. it is not an excerpt of another block;
+3. its fence is closed;
+4. its tag names exactly the wanted language;
+5. it comes last: models that correct themselves do so further down.
+
+Names that it uses but does not define are added from the other blocks and from the prompt: models
+may write a helper in one block and the function in the next. A function's head may be there too.
+A Python script that is written step by step, a block for each, is joined up to what prints.
+
+Tags are often wrong, so a block in another language counts if it looks like a whole program of the
+wanted one; C and C++ are interchangeable. Without fences, the answer runs from the first to the
+last line of code. Only patterns decide: no code is run or parsed.
+"""
+
+import ast
+import re
+import sys
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from textwrap import dedent
+from typing import Any
+
+from haloforge.languages import LANGUAGES
+from haloforge.schema import UNPARSED
+from haloforge.syntax import PARSER_LOCK, parse_module
+from haloforge.verify.extraction.blocks import Block, answer_text, blocks
+from haloforge.verify.extraction.choosing import chosen_block, definitions
+from haloforge.verify.extraction.likeness import C_FAMILY, guess_language, program_likeness
+from haloforge.verify.extraction.queries import query_in
+from haloforge.verify.extraction.statements import (
+    completed,
+    joined,
+    lacking,
+    names_in,
+    names_of,
+    variables_of,
+    with_head,
+)
+from haloforge.verify.function.reading import free_names
+from haloforge.verify.toolchains import language_of
+
+_ALL_OF_ANSWER = re.compile(r"^from solution import \*", re.M)
+_ATTRIBUTE = re.compile(r"\s*#!?\[\w")  # of Rust; it belongs to the line after it
+NEUTRAL_TAGS = {"", "text", "txt", "plain", "plaintext", "code", "none", "solution", "answer"}
+BRACES = tuple(name for name, language in LANGUAGES.items() if language.braces)
+PLAIN_BUILD = "multipl-e"
+"""The tag of an answer that is built as MultiPL-E does: Rust without any option."""
+MOST_BLOCKS = 50  # only the last ones of an answer with more are considered
+MAX_COMPLETION = 16 * 10**6
+"""Characters of a completion; a longer one has no answer."""
+BODY = re.compile(r"\s*\n?(?:[ \t]+\S|return\b)")
+"""The start of a function's body."""
+PRINTS = re.compile(r"\bprint\s*\(|\bstdout\b|\bwrite\s*\(")
+COMMAND = re.compile(
+    r"\s*+(?:#[^\n]*\n\s*+)*+(?:[$>%] ?)?"
+    r"(?:(?:g\+\+|gcc|clang\+*|python[\d.]*|pypy3?|javac?|rustc|pip3?|npm) +[\w./-]"
+    r"|node +[\w./-]+\.m?js\b|(?:cargo|go) (?:run|build)\b|\./\w)"
+)
+"""The start of a block that shows how to build or run the program."""
+
+
+@dataclass(frozen=True)
+class Extracted:
+    """An answer's code, and its language by the fence's tag or by the code itself."""
+
+    code: str
+    language: str | None
+    tag: str = field(default="", compare=False)
+    """As on the fence: `c++17` also names the standard to compile for."""
+
+
+@dataclass(frozen=True)
+class Wanted:
+    """What a problem requires of the code that answers it."""
+
+    names: frozenset[str] = frozenset()
+    """Names that the tests call; empty for a whole program."""
+    given: str = ""
+    """Code in the prompt."""
+
+
+PROGRAM = Wanted()
+
+
+def is_oversized(sample: Mapping[str, Any]) -> bool:
+    """Whether the sample's `code`, or else its completion, is beyond the limit."""
+    return len(sample.get("code") or sample.get("completion") or "") > MAX_COMPLETION
+
+
+def names_called(test_code: str, entry_point: str | None, judge: str = "function") -> list[str]:
+    """The names that an answer must define for `test_code`; for judge `pytest`, those that it
+    imports from the answer's modules. Raises ValueError where it does not parse."""
+    try:
+        if judge == "pytest":
+            names = set(_imported(parse_module(test_code), {"solution", "main", entry_point or ""}))
+            if _ALL_OF_ANSWER.search(test_code):
+                with PARSER_LOCK:
+                    names |= {*free_names(test_code, "")}
+            names -= sys.stdlib_module_names  # answers import these themselves
+            return sorted(name for name in names if not name.startswith("__"))
+        with PARSER_LOCK:
+            free = free_names(test_code, entry_point or "")
+    except UNPARSED as error:
+        raise ValueError(f"its tests do not parse: {error}") from None
+    return [name for name in free if name == entry_point or name not in sys.stdlib_module_names]
+
+
+def _imported(tree: ast.Module, modules: set[str]) -> Iterator[str]:
+    """The names that the code imports from `modules`, or reads as their attributes."""
+    bound = set()
+    for node in ast.walk(tree):
+        if isinstance(node, ast.ImportFrom) and node.module in modules:
+            yield from (alias.name for alias in node.names if alias.name != "*")
+        elif isinstance(node, ast.Import):
+            bound |= {alias.asname or alias.name for alias in node.names if alias.name in modules}
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Attribute) and getattr(node.value, "id", None) in bound:
+            yield node.attr
+
+
+def as_it_stands(text: str, language: str | None) -> Extracted | None:
+    """All of `text` as code, in `language` or the one it seems to be in; None for blank text."""
+    return Extracted(text, language or guess_language(text)) if text.strip() else None
+
+
+def extract(completion: str, language: str | None, wanted: Wanted = PROGRAM) -> Extracted | None:
+    """The program in `completion`, in `language` if given; None if there is no code."""
+    text = answer_text(completion)
+    if language == "sql" and (query := query_in(text)):
+        return Extracted(query, language)
+    filled = [block for block in blocks(text) if block.code.strip()]
+    if not filled:
+        return _unfenced(text, language, wanted)
+    known = [(block, lang) for block in filled if (lang := _language(block, language))]
+    known = [
+        (replace(b, code=_dedented(b.code, lang, wanted)), lang) for b, lang in known[-MOST_BLOCKS:]
+    ]
+    if known and language and not LANGUAGES[language].recognised:
+        best = chosen_block([block for block, _ in known], LANGUAGES[language], wanted.names)
+        is_body = wanted.given.rstrip().endswith("{") and not definitions(best.code) & wanted.names
+        code = with_head(best.code, wanted.given, language) if is_body else best.code
+        return Extracted(code, language, best.tag)
+    codes = [block.code for block, _ in known]
+    if not wanted.names:
+        codes = _with_steps(codes, [lang for _, lang in known])
+    defined = [_defines(block.code, lang, wanted) for block, lang in known]
+    programs = (c for c, (_, lang) in zip(codes, known, strict=True) if _likeness(c, lang) == 3)
+    variables = frozenset[str]().union(*map(variables_of, programs))
+    ranked = []
+    for index, (block, lang) in enumerate(known):
+        code = _complete(codes, index, lang, wanted)
+        # What uses a program's variables explains or varies a part of it.
+        part = lang == "python" and variables & lacking(codes[index], lang)
+        likeness = 0 if any(defined) else _likeness(codes[index] if part else code, lang)
+        exact = language_of(block.tag) == (language or lang)
+        excerpt = _is_excerpt(codes, index)
+        rank = (defined[index], likeness, not excerpt, block.closed, exact, index)
+        ranked.append((rank, Extracted(code, lang, block.tag)))
+    return max(ranked)[1] if ranked else None
+
+
+def _dedented(code: str, language: str, wanted: Wanted) -> str:
+    """`code` without the indentation that all its lines share, unless it is a function's body."""
+    if not code.lstrip("\n")[:1].isspace():
+        return code
+    lines = [line for line in LANGUAGES[language].masked(code).split("\n") if line.strip()]
+    margin = min((line[: len(line) - len(line.lstrip())] for line in lines), key=len, default="")
+    if not margin or not all(line.startswith(margin) for line in lines):
+        return code
+    flush = re.sub(rf"(?m)^{margin}", "", code)
+    if re.search(r"^(?:return|yield)\b", LANGUAGES[language].masked(flush), re.M):
+        return code
+    may_be_body = language != "python" or (wanted.given and wanted.names)
+    return code if may_be_body and not _defines(flush, language, wanted) else flush
+
+
+def last_block(completion: str) -> Extracted | None:
+    """The last fenced block, whatever its tag, or None."""
+    filled = [block for block in blocks(answer_text(completion)) if block.code.strip()]
+    return Extracted(filled[-1].code, None) if filled else None
+
+
+def _likeness(code: str, language: str) -> int:
+    """As `program_likeness`, but 3 for a whole Python program that prints."""
+    likeness = program_likeness(code, language)
+    prints = language == "python" and likeness == 2 and PRINTS.search(code)
+    return 3 if prints else likeness
+
+
+def _defines(code: str, language: str, wanted: Wanted) -> int:
+    return len(wanted.names & names_of(code, language)) if wanted.names else 0
+
+
+def _complete(codes: Sequence[str], index: int, language: str, wanted: Wanted) -> str:
+    """One of `codes`, with the names that it lacks from the others and from the prompt."""
+    code = codes[index]
+    if wanted.given and not _defines(code, language, wanted):
+        code = with_head(code, wanted.given, language)
+    # The last that defines a name wins: the nearest block before this one.
+    others = [wanted.given, *reversed(codes[index + 1 :]), *codes[:index]]
+    return completed(code, [other for other in others if other], language, wanted.names)
+
+
+def _with_steps(codes: Sequence[str], languages: Sequence[str]) -> list[str]:
+    """`codes`, where the last step of a Python script has those before it too."""
+    scripts: list[list[int]] = []
+    for index, code in enumerate(codes):
+        if languages[index] != "python" or _is_excerpt(codes, index):
+            continue
+        if scripts and _continues(code, [codes[step] for step in scripts[-1]]):
+            scripts[-1].append(index)
+        else:
+            scripts.append([index])
+    whole = {s[-1]: joined([codes[step] for step in s], "python") for s in scripts if len(s) > 1}
+    return [whole.get(index, code) for index, code in enumerate(codes)]
+
+
+def _continues(code: str, steps: Sequence[str]) -> bool:
+    """Whether `code` is the next step after these, which set variables and print nothing yet."""
+    variables = frozenset[str]().union(*map(variables_of, steps))
+    if not variables or PRINTS.search(steps[-1]):
+        return False
+    if variables & names_in(code, "python"):  # if it sets them itself, it is another version
+        return bool(variables & lacking(code, "python"))
+    # It may use none of them: `count = 0`, or a list that is read after its length.
+    reads = program_likeness(code, "python") == 2
+    assigns = bool(variables_of(code)) and not PRINTS.search(code)
+    return program_likeness(steps[0], "python") == 2 and (reads or assigns)
+
+
+def _is_excerpt(codes: Sequence[str], index: int) -> bool:
+    """Whether another block has all its lines and more: it then explains part of that program."""
+    lines = {line.strip() for line in codes[index].splitlines()}
+    return any(lines < {line.strip() for line in code.splitlines()} for code in codes)
+
+
+def _language(block: Block, wanted: str | None) -> str | None:
+    """The language to judge a block in; None if it is no answer in the `wanted` one."""
+    tagged, neutral = language_of(block.tag), block.tag.lower() in NEUTRAL_TAGS
+    if wanted and not LANGUAGES[wanted].recognised:  # only the tag can tell
+        return wanted if tagged == wanted or (neutral and not COMMAND.match(block.code)) else None
+    if COMMAND.match(block.code):
+        return None
+    if tagged and not LANGUAGES[tagged].by_tag:
+        tagged = None
+    if wanted is None:
+        return tagged or (guess_language(block.code) if neutral else None)
+    if tagged and _same_family(tagged, wanted):
+        return tagged
+    if tagged is None and neutral:
+        guess = guess_language(block.code)
+        return wanted if guess is None or _same_family(guess, wanted) else None
+    near = block.tag.lower() in LANGUAGES[wanted].near_tags
+    return wanted if near or program_likeness(block.code, wanted) == 2 else None
+
+
+def _same_family(one: str, other: str) -> bool:
+    return one == other or (one in C_FAMILY and other in C_FAMILY)
+
+
+def _unfenced(text: str, wanted_language: str | None, wanted: Wanted) -> Extracted | None:
+    """The first to the last line of code, or the body of the function that the prompt begins."""
+    if wanted_language and not LANGUAGES[wanted_language].recognised:
+        return as_it_stands(text, wanted_language)
+    for language in [wanted_language] if wanted_language else LANGUAGES:
+        is_code = LANGUAGES[language].code_line.search
+        lines = text.split("\n")
+        marks = [i for i, line in enumerate(lines) if line.strip() and is_code(line)]
+        if not marks:
+            continue
+        first = marks[0]
+        while first and _ATTRIBUTE.match(lines[first - 1]):
+            first -= 1
+        code = dedent("\n".join(lines[first : marks[-1] + 1])) + "\n"
+        guess = guess_language(code)
+        if guess and _same_family(guess, language):
+            lang = wanted_language or guess
+            return Extracted(_complete([code], 0, lang, wanted), lang)
+    if wanted_language and wanted.given and BODY.match(text):
+        code = with_head(text, wanted.given, wanted_language)
+        return Extracted(code, wanted_language) if code != text else None
+    return None

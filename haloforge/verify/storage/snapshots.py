@@ -1,0 +1,166 @@
+"""Unchanging copies of projects, databases and environments, named by their content.
+
+A run judges by the snapshots that it took at its start, so later edits do not reach it. A problem
+holds only its snapshot's path. A node that lacks this path fetches it once from one that has it.
+"""
+
+import functools
+import hashlib
+import os
+import re
+import shutil
+import sys
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from pathlib import Path
+
+from haloforge.errors import InputError, ResourceError
+from haloforge.schema import digest, digest_of
+from haloforge.store.cache import cache_folder, keep_in_use, making
+from haloforge.verify.storage.shared_files import share_files
+from haloforge.verify.storage.trees import Tree
+
+PROJECTS, DATABASES, ENVIRONMENTS = "projects", "databases", "environments"
+NAME = re.compile(r"\w[\w.-]*")
+"""Matches the name of an environment."""
+_SNAPSHOTS = "snapshots"
+_PATH = re.compile(rf"/(?:.*/)?{_SNAPSHOTS}/({PROJECTS}|{DATABASES}|{ENVIRONMENTS})/[0-9a-f]{{16}}")
+
+
+def is_snapshot(text: str) -> bool:
+    """Whether `text` is the path of a snapshot, on any machine."""
+    return _PATH.fullmatch(text) is not None
+
+
+def snapshot(kind: str, name: str, write: Callable[[Path], object]) -> Path:
+    """The snapshot of this `kind` whose digest is `name`. If it is missing, `write` fills a new
+    folder with it."""
+    folder = snapshots_folder() / kind / name
+    keep_in_use(snapshots_folder())
+    if not folder.is_dir():
+        with making(folder) as partial:
+            if not folder.is_dir():
+                partial.mkdir()
+                write(partial)
+                _open_to_sandboxes(partial)
+                partial.rename(folder)
+    _note_use(folder)
+    return folder
+
+
+def snapshots_folder() -> Path:
+    return cache_folder().absolute() / _SNAPSHOTS
+
+
+def use_marker(folder: Path) -> Path:
+    """The file that is touched when a process first uses this snapshot."""
+    return folder.with_name(f"{folder.name}.lock")
+
+
+@functools.cache
+def _note_use(folder: Path) -> None:
+    keep_in_use(folder.parents[1])
+    with suppress(OSError):  # it may be another user's
+        use_marker(folder).touch()
+
+
+def content_digest(folder: Path, names: Iterable[str]) -> str:
+    """The digest of the paths and contents of these files in `folder`."""
+
+    def content(path: Path) -> str:
+        with path.open("rb") as file:
+            return hashlib.file_digest(file, "sha256").hexdigest()
+
+    return digest_of(part for name in sorted(names) for part in (name, content(folder / name)))
+
+
+def remembered_digest(path: Path) -> str:
+    """The digest of a large file, which is read only if it has changed since the last call."""
+    status = path.stat()
+    stamp = digest(path.resolve(), status.st_size, status.st_mtime_ns, status.st_ctime_ns)
+    note = cache_folder() / _SNAPSHOTS / "digests" / stamp
+    if not note.is_symlink():
+        with path.open("rb") as file:
+            _link(note, hashlib.file_digest(file, "sha256").hexdigest()[:16])
+    return note.readlink().name
+
+
+def here(text: str) -> Path:
+    """This machine's copy of the snapshot at the path `text`. Raises ResourceError if no node has
+    it."""
+    path = Path(text)
+    if os.access(path, os.R_OK):
+        if is_snapshot(text):
+            _note_use(path)
+        return path
+
+    def fetch(folder: Path) -> None:
+        ray = sys.modules.get("ray")  # other trainers use the rewards without it
+        if not (ray and ray.is_initialized()):
+            raise ResourceError(f"{path} was deleted; the same command makes it again")
+        from haloforge.verify.storage.shipping import fetch_folder
+
+        fetch_folder(path, folder)
+        if path.parent.name == PROJECTS:
+            share_files(folder)
+
+    return snapshot(path.parent.name, path.name, fetch)
+
+
+def environment_named(name: str) -> Path:
+    """The snapshot that was prepared under `name`; a snapshot's path stands for itself. Raises
+    InputError if there is none."""
+    if is_snapshot(name):
+        return Path(name)
+    if path := environments().get(name):
+        return path
+    known = f" (there are: {', '.join(environments())})" if environments() else ""
+    raise InputError(
+        f"no environment '{name}' is prepared on this machine{known}: run "
+        f"`halo-forge env prepare {name} MANIFEST`"
+    )
+
+
+def environments() -> dict[str, Path]:
+    """The snapshots of this machine's environments, by name."""
+    links = sorted((cache_folder() / ENVIRONMENTS).glob("[!.]*"))
+    return {link.name: link.resolve() for link in links if link.is_dir()}
+
+
+def name_environment(name: str, folder: Path) -> None:
+    """Lets `name` stand for the snapshot in `folder` from now on."""
+    _link(cache_folder() / ENVIRONMENTS / name, f"../{_SNAPSHOTS}/{ENVIRONMENTS}/{folder.name}")
+
+
+def copy_files(source: Path, names: Iterable[str], target: Path) -> None:
+    """Copies the contents of these files. A hard link would change with its original."""
+    for name in names:
+        (target / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copyfile(source / name, target / name)
+
+
+def _link(link: Path, target: str) -> None:
+    link.parent.mkdir(parents=True, exist_ok=True)
+    new = link.with_name(f".{link.name}.{os.urandom(8).hex()}")
+    new.symlink_to(target)
+    new.replace(link)
+
+
+def _open_to_sandboxes(folder: Path) -> None:
+    """Sandboxes of a verifier that is root run as another user, whatever the umask was."""
+    for path in (folder, *folder.rglob("*")):
+        if not path.is_symlink():
+            path.chmod(0o755 if path.is_dir() or path.stat().st_mode & 0o100 else 0o644)
+
+
+@functools.lru_cache(maxsize=8)
+def project_tree(location: str) -> Tree:
+    """The files of a project's snapshot, which callers must not change."""
+    folder = here(location)
+    return {
+        str(path.relative_to(folder)): str(path.readlink())
+        if path.is_symlink()
+        else path.read_bytes()
+        for path in sorted(folder.rglob("*"))
+        if path.is_symlink() or path.is_file()
+    }

@@ -1,0 +1,1 @@
+"""Runs many verifiers: in local threads, as persistent actors, or as a stage of Ray Data."""

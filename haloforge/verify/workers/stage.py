@@ -1,0 +1,160 @@
+"""The verifier as a stage of Ray Data: a pool of actors that judge samples as they arrive."""
+
+import contextlib
+import os
+import threading
+import time
+import uuid
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+import pyarrow as pa
+import ray
+
+from haloforge.groups import judged_group, samples_of
+from haloforge.placement import Fleet
+from haloforge.schema import digest
+from haloforge.verify.own_sources import OwnSource
+from haloforge.verify.settings import VerifySettings
+from haloforge.verify.verifier import ATTEMPTS, Verifier
+from haloforge.verify.workers.stored import session_folder
+
+# Groups queued in one actor, since Ray Data sends new ones at most ten times a second. With fewer,
+# some that finish together would already start another actor.
+IN_FLIGHT = 8
+PATIENCE_S = 2.0
+PROJECTS_AT_ONCE = 2
+"""A project's tests are slow because they compute. More of them would only share the same core,
+and each may need gigabytes."""
+# The share of busy slots above which the pool grows by an actor, and below which it shrinks: never,
+# since an idle actor costs nothing, and a new one three seconds of a core.
+GROW, SHRINK = 0.75, -1.0
+
+
+def verify_stage(
+    samples: "ray.data.Dataset",
+    problems_ref: "ray.ObjectRef[Any]",
+    settings: VerifySettings,
+    fleet: Fleet,
+    own: OwnSource | None = None,
+) -> "ray.data.Dataset":
+    """Groups of samples (see `groups.py`) with their verdicts, in the order they are judged.
+
+    `problems_ref` holds the problems by id (`SharedProblems`). A slow sample only delays its own
+    group: those that were generated within a tenth of a second. `own` is as for a `Verifier`.
+    """
+    scaling = samples.context.autoscaling_config  # the data set's own copy of the context
+    scaling.actor_pool_util_upscaling_threshold = GROW
+    scaling.actor_pool_util_downscaling_threshold = SHRINK
+    stage = uuid.uuid4().hex
+    return samples.map_batches(
+        VerifierActor,
+        batch_size=None,
+        batch_format="pyarrow",
+        fn_constructor_args=(settings, problems_ref, own or settings.own(), stage),
+        compute=ray.data.ActorPoolStrategy(
+            min_size=fleet.min_actors,
+            max_size=fleet.max_actors,
+            max_tasks_in_flight_per_actor=IN_FLIGHT,
+            max_concurrent_calls_per_actor=IN_FLIGHT,
+            enable_true_multi_threading=True,
+        ),
+        num_cpus=fleet.cpus_per_actor,
+        **fleet.steering,
+    )
+
+
+class VerifierActor:
+    """A verifier as the callable of an actor pool. It judges one sample at a time, but starts the
+    next one if that takes longer than `PATIENCE_S`.
+
+    Ray restarts an actor that died and retries its samples without end. So a file on disk marks a
+    sample while it is judged, and one during which `ATTEMPTS` actors died is given up.
+    """
+
+    def __init__(
+        self,
+        settings: VerifySettings,
+        problems: "ray.ObjectRef[Any]",
+        own: OwnSource | None,
+        stage: str,
+    ) -> None:
+        self.verifier = Verifier(settings, problems, own)
+        self._turn = threading.Semaphore()
+        self._projects = threading.Semaphore(PROJECTS_AT_ONCE)
+        self._stage = stage
+        self._marks = session_folder()
+        self._actor = ray.get_runtime_context().get_actor_id() or ""
+        self._lock = threading.Lock()
+        self._judging, self._busy_s, self._busy_since = 0, 0.0, 0.0
+
+    def begin(self, problems: "ray.ObjectRef[Any]", stage: str) -> None:
+        """Begins another pass, with other problems; its reports count from 0."""
+        self.verifier.use(ray.get(problems))
+        self._stage, self._busy_s = stage, 0.0
+        if self.verifier.cache is not None:
+            self.verifier.cache.hits = 0
+
+    def __call__(self, block: pa.Table) -> pa.Table:
+        """The samples of a group with their verdicts, and a report of this actor's work.
+
+        If the actor dies, another one judges the whole group again.
+        """
+        samples = samples_of(block)
+        with ThreadPoolExecutor(IN_FLIGHT) as threads:
+            verdicts = list(threads.map(self.judge, samples.to_pylist()))
+        return judged_group(samples, verdicts, self.work())
+
+    def work(self) -> dict[str, Any]:
+        """A report of what this actor has done in its pass."""
+        cache = self.verifier.cache
+        return {
+            "actor": self._actor,
+            "process": os.getpid(),
+            "busy_s": self._busy_s,
+            "cache_hits": cache.hits if cache is not None else 0,
+        }
+
+    def judge(self, row: dict[str, Any]) -> dict[str, Any]:
+        mark = self._marks / digest(self._stage, row["sample_id"])
+        died = mark.stat().st_size if mark.exists() else 0
+        if died >= ATTEMPTS:
+            return self.verifier.give_up(row, f"{died} verifiers died while they judged it")
+        is_project = self.verifier.problem_of(row).project
+        room = self._projects if is_project else contextlib.nullcontext()
+        with room, self._turn_of(suspect=died > 0):
+            with mark.open("a") as file:
+                file.write("x")
+            verdict = self.verifier.verify(row)
+            mark.unlink()  # before the next sample starts, which may kill this actor
+        return verdict
+
+    @contextlib.contextmanager
+    def _turn_of(self, suspect: bool) -> Iterator[None]:
+        """A sample's turn, which ends with the block or after `PATIENCE_S`. A `suspect`, which may
+        kill this actor, keeps its turn to the end, so that no other sample dies with it."""
+        self._turn.acquire()
+        turn = [self._turn]
+
+        def end() -> None:
+            with contextlib.suppress(IndexError):  # it has ended already
+                turn.pop().release()
+
+        timer = threading.Timer(PATIENCE_S, end)
+        timer.daemon = True
+        if not suspect:
+            timer.start()
+        with self._lock:  # the actor is busy while at least one sample is judged
+            if not self._judging:
+                self._busy_since = time.monotonic()
+            self._judging += 1
+        try:
+            yield
+        finally:
+            with self._lock:
+                self._judging -= 1
+                if not self._judging:
+                    self._busy_s += time.monotonic() - self._busy_since
+            timer.cancel()
+            end()
