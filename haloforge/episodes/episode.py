@@ -9,7 +9,7 @@ from typing import Any
 from haloforge.episodes.environment import Environment, EpisodeSandbox
 from haloforge.episodes.kinds import environment_class, with_instructions
 from haloforge.errors import first_line
-from haloforge.rollout.custom import EnvironmentSource
+from haloforge.files.classes import ClassSource
 from haloforge.rollout.settings import EpisodeConfig
 from haloforge.schema import Message, Problem
 from haloforge.schema.sample import EndReason
@@ -33,7 +33,7 @@ class EpisodeSetup:
 
     config: EpisodeConfig
     system: str | None = None
-    custom: EnvironmentSource | None = None
+    custom: ClassSource | None = None
 
     def opening(self, problem: Problem) -> list[Message]:
         """The prompt. Replies in it are examples, so they are not trained on."""

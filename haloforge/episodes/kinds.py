@@ -2,7 +2,8 @@
 
 from haloforge.episodes.shell import ShellEnvironment
 from haloforge.episodes.sql import SqlEnvironment
-from haloforge.rollout.custom import EnvironmentSource, find_environment, load_class
+from haloforge.files.classes import ClassSource
+from haloforge.rollout.custom import find_environment, load_class
 from haloforge.rollout.settings import RolloutSettings
 from haloforge.schema import Problem
 from haloforge.tasks.asking import with_question
@@ -12,7 +13,7 @@ ENVIRONMENTS: dict[str, type] = {"patch": ShellEnvironment, "sql": SqlEnvironmen
 """By the name of the judge."""
 
 
-def environment_class(problem: Problem, custom: EnvironmentSource | None) -> type | None:
+def environment_class(problem: Problem, custom: ClassSource | None) -> type | None:
     """Returns None for a problem that has no tool, and so is answered in one turn."""
     if not Task(problem).prompt.is_chat:
         return None
@@ -31,7 +32,7 @@ def as_asked(problem: Problem, settings: RolloutSettings) -> Problem:
     return with_instructions(problem, find_environment(settings.environment))
 
 
-def with_instructions(problem: Problem, custom: EnvironmentSource | None) -> Problem:
+def with_instructions(problem: Problem, custom: ClassSource | None) -> Problem:
     if prompt := getattr(environment_class(problem, custom), "prompt", None):
         return with_question(problem, lambda question: prompt(question, problem))
     return problem

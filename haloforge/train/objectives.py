@@ -6,13 +6,14 @@ answer's.
 """
 
 import math
-import runpy
+from dataclasses import replace
 from difflib import get_close_matches
 from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from haloforge.errors import InputError
+from haloforge.files.classes import ClassSource
 from haloforge.schema import digest
 
 if TYPE_CHECKING:
@@ -260,25 +261,24 @@ RAFT = Raft()
 
 
 @cache
-def _classes_in(path: Path, contents: bytes) -> dict[str, Any]:
-    """The names that a user's file defines; cached, as settings are read often."""
-    return runpy.run_path(str(path))
+def _custom_objective(source: ClassSource, place: str) -> type[Objective]:
+    """The result is cached, since settings are read often."""
+    found = source.load(place, pickle_by_value=True)
+    if not issubclass(found, Objective):
+        raise InputError(f"{place}: no class there that extends Objective")
+    return found
 
 
 def find_objective(name: str) -> type[Objective]:
     """The class of `name`: a key of OBJECTIVES, or a user's own as `file.py:Class`, which other
     machines get by value. Raises InputError where there is none."""
-    path, _, own = name.rpartition(":")
-    file = Path(path).absolute()
-    try:
-        classes = _classes_in(file, file.read_bytes()) if path.endswith(".py") else OBJECTIVES
-        objective = classes.get(own)
-    except Exception as error:  # the user's file may raise anything
-        raise InputError(f"raft.objective={name}: {type(error).__name__}: {error}") from None
-    if isinstance(objective, type) and issubclass(objective, Objective):
-        return objective
-    if path:
-        raise InputError(f"raft.objective={name}: no class there that extends Objective")
+    if name in OBJECTIVES:
+        return OBJECTIVES[name]
+    place = f"raft.objective={name}"
+    source = ClassSource.find(name, place)
+    if source:
+        path = Path(name.rpartition(":")[0]).absolute()  # it may read files beside `__file__`
+        return _custom_objective(replace(source, file_name=str(path)), place)
     near = get_close_matches(name, OBJECTIVES, 1, cutoff=0)[0]
     known = ", ".join(OBJECTIVES)
     raise InputError(

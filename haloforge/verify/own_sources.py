@@ -6,17 +6,15 @@ Files are sent by content, not by path, so that actors on any machine can load t
 import functools
 import importlib
 import importlib.metadata
-import inspect
 import shlex
 import shutil
-import sys
-import types
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
 from haloforge.errors import InputError, first_line
+from haloforge.files.classes import ClassSource, has_interface
 from haloforge.sandbox.places import SYSTEM, SYSTEM_PATH
 from haloforge.schema import digest
 
@@ -47,38 +45,29 @@ class OwnSource:
 
     def load(self) -> Callable[[], Any]:
         """The class. Raises InputError if it cannot be loaded, or lacks a fitting `judge`."""
-        try:
-            cls = self._import()
-        except InputError:
-            raise
-        except Exception as error:  # the user's code may raise anything
-            reason = f"{type(error).__name__}: {first_line(error)}"
-            raise InputError(f"verifier {self.label}: {reason}") from error
-        if not inspect.isclass(cls):
-            raise InputError(f"verifier {self.label}: {self.cls} is no class")
-        try:
-            inspect.signature(cls).bind()
-            judge: Any = getattr(cls, "judge", None)
-            inspect.signature(judge).bind(None, "code", "problem", "sandbox")
-        except TypeError:
-            raise InputError(
-                f"verifier {self.label}: expected a class made without arguments, with a method "
-                "judge(self, code, problem, sandbox)"
-            ) from None
-        return cls
-
-    def _import(self) -> Any:
+        place = f"verifier {self.label}"
         if self.file is None:
-            if self.cls not in installed():
-                raise InputError(f"verifier {self.cls}: its package is not installed here")
-            return installed()[self.cls].load()
-        # Dataclasses and annotations look up their module.
-        module = types.ModuleType(f"haloforge_own_{self.digest}")
-        sys.modules[module.__name__] = module
-        exec(compile(self.file, self.label.partition(":")[0], "exec"), vars(module))
-        if self.cls not in vars(module):
-            raise InputError(f"verifier {self.label}: no class '{self.cls}' in that file")
-        return vars(module)[self.cls]
+            found = _entry_point(self.cls, place)
+        else:
+            found = ClassSource(self.label.partition(":")[0], self.cls, self.file).load(place)
+        if not has_interface(found, {"judge": ("code", "problem", "sandbox")}):
+            raise InputError(
+                f"{place}: expected a class made without arguments, with a method "
+                "judge(self, code, problem, sandbox)"
+            )
+        return found
+
+
+def _entry_point(name: str, place: str) -> type:
+    if name not in installed():
+        raise InputError(f"{place}: its package is not installed here")
+    try:
+        found = installed()[name].load()
+    except Exception as error:  # the user's code may raise anything
+        raise InputError(f"{place}: {type(error).__name__}: {first_line(error)}") from error
+    if not isinstance(found, type):
+        raise InputError(f"{place}: {name} is no class")
+    return found
 
 
 @functools.cache  # a run keeps the verifier that it started with
@@ -87,12 +76,10 @@ def find_own(name: str) -> OwnSource | None:
     if it is none of these. Raises InputError for a faulty one."""
     if name.startswith(COMMAND):
         return _command(name)
-    path, _, cls = name.rpartition(":")
-    if name.endswith(".py"):
-        raise InputError(f"verifier {name}: name the class too, as in {name}:Class")
-    if path.endswith(".py"):
-        text = _read(Path(path), name).decode(errors="replace")
-        source = OwnSource(f"{Path(path).name}:{cls}", digest(text, cls), file=text, cls=cls)
+    found = ClassSource.find(name, f"verifier {name}")
+    if found:
+        content = digest(found.text, found.class_name)
+        source = OwnSource(found.label, content, file=found.text, cls=found.class_name)
     elif name in installed():
         source = OwnSource(name, _package_digest(installed()[name].module), cls=name)
     else:

@@ -429,8 +429,8 @@ def test_a_file_that_was_edited_counts_as_it_is_now(tmp_path):
     [
         ("grop", "unknown raft.objective 'grop'; did you mean 'grpo'?"),
         ("{}:Other", "no class there that extends Objective"),
-        ("{}:None", "no class there that extends Objective"),
-        ("gone.py:Mine", "FileNotFoundError"),
+        ("{}:None", "no class 'None' in that file"),
+        ("gone.py:Mine", "gone.py: No such file"),
     ],
 )
 def test_what_is_no_objective_is_refused(name, told, tmp_path):
