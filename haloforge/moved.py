@@ -91,6 +91,7 @@ MOVED = {
 } | {f"haloforge.{old}": f"haloforge.{new}" for old, new in _RENAMED.items()}
 
 NAMES = {
+    "data.mine.checks.caught": "legacy.mining.caught",
     "rollout.custom.EnvironmentSource": "files.classes.ClassSource",
     "data.mine.python.testing.commands": "data.mine.python.configuration.commands",
     "data.mine.python.testing.support_files": "data.mine.python.configuration.support_files",

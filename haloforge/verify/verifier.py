@@ -291,7 +291,11 @@ class Verifier:
         judgement = self.cache.get(key)
         if judgement is None:
             judgement = trial.run()
-            judgement = replace(judgement, diagnostics=_clip(judgement.diagnostics))
+            judgement = replace(
+                judgement,
+                diagnostics=_clip(judgement.diagnostics),
+                failed_test=judgement.failed_test and _clip(judgement.failed_test),
+            )
             if not _MISSING.search(judgement.diagnostics):
                 self.cache.put(key, judgement)
         return trial.toolchain, _completed(judgement, trial)

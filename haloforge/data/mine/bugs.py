@@ -1,6 +1,5 @@
 """Puts small bugs into tested functions, and makes a problem of each that the tests catch."""
 
-import re
 from collections import Counter, defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -58,17 +57,21 @@ class BugWriter(Writer):
                     results[each.problem_id] = bugs
                     continue
                 edits, base = [(bug.patch, bug.fix) for bug in bugs], self._unbroken(each, tests)
-                key = f"bugs {each.problem_id} {len(tests)} {digest(self.per_function, edits)}"
+                key = f"caught {each.problem_id} {len(tests)} {digest(self.per_function, edits)}"
                 jobs[key], tried[key] = (base, edits, self.per_function), (each, base, bugs)
-            found = workers.results("trying bugs", "functions", checks.caught, jobs) if jobs else {}
+            found = (
+                workers.results("trying bugs", "functions", checks.caught_bugs, jobs)
+                if jobs
+                else {}
+            )
             for key, caught in found.items():
                 function, base, bugs = tried[key]
                 if isinstance(caught, str):
                     results[function.problem_id] = Reason(caught)
                     continue
                 made = (
-                    self._broken(function, base, bugs[index], failure, reached)
-                    for index, failure in caught
+                    self._broken(function, base, bugs[failure.position], failure, reached)
+                    for failure in map(checks.CaughtBug._make, caught)
                 )
                 results[function.problem_id] = [*filter(None, made)] or Reason.TOO_LONG
             functions = [each for each in functions if results[each.problem_id] is Reason.TOO_SLOW]
@@ -123,16 +126,16 @@ class BugWriter(Writer):
         function: Candidate,
         base: Problem,
         bug: Bug,
-        failure: str,
+        failure: checks.CaughtBug,
         reached: dict[tuple[str, str], dict[int, Candidate]],
     ) -> Problem | None:
         """The problem of a bug, or None if its prompt is too long."""
-        test = re.split(r"\[|: | \(", failure)[0]
+        test = python.without_parameters(failure.test)
         others = (each for each in reached[function.path, test].values() if each is not function)
         prompt = bug_prompt(
             broken=Shown(function, bug.source),
             others=[Shown(each, self._source(each)) for each in others],
-            failure=failure,
+            failure=failure.diagnostics,
             test_code="" if python.is_doctest(test) else python.source_of(test, self.files),
             request=self._request,
             budget=self.prompt_tokens,

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping, Sequence
 from functools import partial
 from itertools import combinations
-from typing import Any
+from typing import Any, NamedTuple
 
 from haloforge.data.mine import python
 from haloforge.data.mine.found import Reason, Trace
@@ -11,7 +11,6 @@ from haloforge.schema import Limits, Outcome, Problem
 from haloforge.verify.edits.draft import EditError
 from haloforge.verify.patch.judge import PatchedProject
 from haloforge.verify.project.judge import Project, Run
-from haloforge.verify.project.runner import UNFINISHED
 from haloforge.verify.storage.snapshots import project_tree
 from haloforge.verify.verifier import Verifier
 
@@ -112,11 +111,17 @@ def check(verifier: Verifier, problem: Problem, wrong: Sequence[str]) -> Reason 
     return None if project.judge(reference).outcome is Outcome.PASSED else Reason.FLAKY
 
 
-def caught(
+class CaughtBug(NamedTuple):
+    position: int
+    test: str
+    diagnostics: str
+
+
+def caught_bugs(
     verifier: Verifier, problem: Problem, bugs: Sequence[tuple[str, str]], wanted: int
-) -> list[tuple[int, str]] | Reason:
-    """The index and the failure of the first bugs that the same test catches twice, and that their
-    fix undoes. Each is a patch and its fix. The tests must pass before and after, in good time."""
+) -> list[CaughtBug] | Reason:
+    """The first bugs that the same test catches twice, and that their fix undoes. Each of `bugs` is
+    a patch and its fix. The tests must pass before and after, in good time."""
     allowed_s = _allowed_s(verifier, problem)
 
     def project_with(patch: str | None, seconds: float) -> PatchedProject:
@@ -125,28 +130,21 @@ def caught(
     original = project_with(None, allowed_s)
     if (first := original.judge_changes({})).outcome is not Outcome.PASSED:
         return Reason.TOO_SLOW if first.outcome is Outcome.TIMEOUT else Reason.FLAKY
-    found: list[tuple[int, str]] = []
+    found: list[CaughtBug] = []
     for index, (patch, fix) in enumerate(bugs):
         project = project_with(patch, min(allowed_s, 1 + _SLOWER * first.run_ms / 1000))
-        if (failure := _reliable_failure(project)) and _undoes(project, fix, problem):
-            found.append((index, failure))
+        judgement = project.judge_changes({})
+        # A time-out, a crash or a module that does not load says too little for a prompt.
+        test = judgement.failed_test
+        if test is None or project.judge_changes({}).failed_test != test:
+            continue
+        if _undoes(project, fix, problem):
+            found.append(CaughtBug(index, test, judgement.diagnostics))
         if len(found) == wanted:
             break
     if not found:
         return Reason.WEAK_TESTS
     return found if original.judge_changes({}).outcome is Outcome.PASSED else Reason.FLAKY
-
-
-def _reliable_failure(project: PatchedProject) -> str | None:
-    """A time-out, a crash or a module that does not load says too little for a prompt."""
-    first = project.judge_changes({})
-    test, colon, message = first.diagnostics.partition(": ")
-    if first.outcome not in (Outcome.WRONG_ANSWER, Outcome.RUNTIME_ERROR) or "::" not in test:
-        return None
-    if message in ("", UNFINISHED):
-        return None
-    is_repeated = project.judge_changes({}).diagnostics.startswith(test + colon)
-    return first.diagnostics if is_repeated else None
 
 
 def _undoes(project: PatchedProject, fix: str, problem: Problem) -> bool:

@@ -44,6 +44,9 @@ class Judgement:
     """A digest of a query's rows, for voting. It is empty if they exceed the output limit."""
     patch: str | None = None
     """The unified diff of a completion's edits."""
+    failed_test: str | None = None
+    """The runner's name for the test whose failure is in `diagnostics`. It is None if the cause is
+    something else, such as a limit, a crash of the runner or a module that does not load."""
 
 
 def is_lasting(result: RunResult, wall_s: float = math.inf) -> bool:

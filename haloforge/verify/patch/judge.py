@@ -141,7 +141,7 @@ class PatchedProject(Project):
         lists = Lists(self._lists.fail_to_pass, required=baseline.expected)
         run = self._run({}, lists, max_wall_s=_allowed_s(baseline))
         wanted = [*(run.tests if lists.names else baseline.expected or run.tests)]
-        if self._outcome(run, wanted)[0] is Outcome.PASSED:
+        if self._outcome(run, wanted).outcome is Outcome.PASSED:
             raise ProblemFaultError(f"{AT_FAULT}tests pass without any change")
         if not self.fix and (name := self._lacking(run, changed(self._tree, self._hidden))):
             raise ProblemFaultError(f"{AT_FAULT}tests import {name}, which the environment lacks")

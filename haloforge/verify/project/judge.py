@@ -29,7 +29,7 @@ from haloforge.verify.project.commands import runner_of, split_variables
 from haloforge.verify.project.folders import VERSION_FILE
 from haloforge.verify.project.parser import Parser
 from haloforge.verify.project.python import as_project
-from haloforge.verify.project.runner import TestResult
+from haloforge.verify.project.runner import UNFINISHED, TestResult
 from haloforge.verify.splicing.source import NoFunctionError
 from haloforge.verify.storage.snapshots import project_tree
 from haloforge.verify.storage.trees import Tree, edited, file_text, packed
@@ -61,6 +61,28 @@ class Run:
 
     def named(self, status: str) -> list[str]:
         return [name for name, test in self.tests.items() if test.status == status]
+
+
+@dataclass(frozen=True)
+class SuiteResult:
+    """How the tests ended as a whole."""
+
+    outcome: Outcome
+    reason: str = ""
+    failed_test: str | None = None
+
+    def judgement(self, runs: list[Run], wanted: list[str], passed: Expected) -> Judgement:
+        return Judgement(
+            self.outcome,
+            compiled=self.outcome not in (Outcome.COMPILE_ERROR, Outcome.PROBLEM_ERROR),
+            ran=self.outcome in (Outcome.PASSED, Outcome.WRONG_ANSWER) and self.reason != FORGED,
+            tests_passed=len(passed.keys() & wanted),
+            tests_total=len(wanted),
+            diagnostics=self.reason,
+            run_ms=sum(run.result.wall_ms for run in runs),
+            lasting=all(run.lasting for run in runs) and self.outcome is not Outcome.PROBLEM_ERROR,
+            failed_test=self.failed_test,
+        )
 
 
 Running = Callable[[str], Run]
@@ -120,47 +142,38 @@ class Project:
     def _judged(
         self, running: Running, expected: Expected | None, may_skip: bool = False
     ) -> tuple[Judgement, Expected]:
-        token, once = secrets.token_hex(16), self._runner.runs_once
+        """The judgement, and the tests that passed."""
+        token = secrets.token_hex(16)
+        runs_once = self._runner.runs_once
         try:
-            run = running(token if once else "")
+            run = running(token if runs_once else "")
         except NoFunctionError as error:
             return Judgement(Outcome.COMPILE_ERROR, diagnostics=str(error)), {}
+        wanted = _wanted_tests(run, expected, may_skip)
+        result = self._outcome(run, wanted)
         passed = dict.fromkeys(run.named("passed"), False)
-        wanted = [*(passed if may_skip else run.tests)] if expected is None else [*expected]
-        wanted = [*dict.fromkeys([*wanted, *run.named("failed")])]
-        outcome, reason = self._outcome(run, wanted)
-        if outcome is not Outcome.PASSED and expected is None and (name := self._missing(run)):
-            # It is not raised: a completion can forge the message, and must not stop others.
-            outcome = Outcome.PROBLEM_ERROR
-            reason = unrunnable(f"they import {name}, which the environment lacks")
-        wall_ms, lasting = run.result.wall_ms, run.lasting and outcome is not Outcome.PROBLEM_ERROR
-        if outcome is Outcome.PASSED:
-            second = run if once else running(token)
-            if not once:
-                wall_ms, lasting = wall_ms + second.result.wall_ms, lasting and second.lasting
-            if expected is None:
-                expected = dict.fromkeys(passed, once and not may_skip)
-            if ended := self._reached_their_end(second, token, expected):
-                passed = {name: name in ended for name in passed}
-            else:
-                over = second.result.killed and failure(second.result)
-                (outcome, reason), passed = over or (Outcome.WRONG_ANSWER, FORGED), {}
-        if outcome is Outcome.PASSED:
-            if skipped := run.named("skipped"):
-                reason = f"{SKIPS} ({len(skipped)} of {len(run.tests)}, such as {skipped[0]})"
-            elif self._runner.hides_tests(self._arguments, self._tree):
-                reason = SKIPS
-        judgement = Judgement(
-            outcome,
-            compiled=outcome not in (Outcome.COMPILE_ERROR, Outcome.PROBLEM_ERROR),
-            ran=outcome in (Outcome.PASSED, Outcome.WRONG_ANSWER) and reason != FORGED,
-            tests_passed=len(passed.keys() & wanted),
-            tests_total=len(wanted),
-            diagnostics=reason,
-            run_ms=wall_ms,
-            lasting=lasting,
-        )
-        return judgement, passed
+        if result.outcome is not Outcome.PASSED:
+            library = self._missing(run) if expected is None else ""
+            if library:
+                # It is not raised: a completion can forge the message, and must not stop others.
+                reason = unrunnable(f"they import {library}, which the environment lacks")
+                result = SuiteResult(Outcome.PROBLEM_ERROR, reason)
+            return result.judgement([run], wanted, passed), passed
+        runs = [run] if runs_once else [run, running(token)]
+        if expected is None:
+            expected = dict.fromkeys(passed, runs_once and not may_skip)
+        ended = self._reached_their_end(runs[-1], token, expected)
+        if not ended:
+            return _unconfirmed(runs[-1]).judgement(runs, wanted, passed={}), {}
+        passed = {name: name in ended for name in passed}
+        result = SuiteResult(Outcome.PASSED, self._note_on_skips(run))
+        return result.judgement(runs, wanted, passed), passed
+
+    def _note_on_skips(self, run: Run) -> str:
+        skipped = run.named("skipped")
+        if skipped:
+            return f"{SKIPS} ({len(skipped)} of {len(run.tests)}, such as {skipped[0]})"
+        return SKIPS if self._runner.hides_tests(self._arguments, self._tree) else ""
 
     def _reached_their_end(self, run: Run, token: str, expected: Expected) -> set[str]:
         """The tests that report the token. It is empty if one that must report it does not."""
@@ -171,28 +184,33 @@ class Project:
             needed.update(reporting)
         return ended if ended >= needed else set()
 
-    def _outcome(self, run: Run, wanted: list[str]) -> tuple[Outcome, str]:
+    def _outcome(self, run: Run, wanted: list[str]) -> SuiteResult:
         ended = failure(run.result)
         if ended and ended[0] is not Outcome.RUNTIME_ERROR:  # a limit was reached
-            return ended
+            return SuiteResult(*ended)
         stderr = run.result.stderr.decode(errors="replace").strip()
         if ended and not run.named("passed") and self._runner.build_failure.search(run.output):
-            return Outcome.COMPILE_ERROR, stderr or run.output
+            return SuiteResult(Outcome.COMPILE_ERROR, stderr or run.output)
         if failed := run.named("failed"):
             if {"-x", "--exitfirst"}.intersection(self._arguments):  # the others never started
                 failed = failed[:1]
             crashed = [n for n in failed if not self._runner.assertion.search(run.tests[n].message)]
             first = (crashed or failed)[0]
             outcome = Outcome.RUNTIME_ERROR if crashed else Outcome.WRONG_ANSWER
-            return outcome, f"{first}: {run.tests[first].message.strip() or stderr[-1000:]}"
+            test = run.tests[first]
+            message = test.message.strip() or stderr[-1000:]
+            is_explained = self._runner.is_test(test.name) and message not in ("", UNFINISHED)
+            return SuiteResult(outcome, f"{first}: {message}", test.name if is_explained else None)
         passed = set(run.named("passed"))
         if missing := [name for name in wanted if name not in passed]:
             what = "was skipped" if missing[0] in run.tests else "did not run"
-            return Outcome.RUNTIME_ERROR, f"{missing[0]} {what} {stderr[-1000:]}".strip()
+            return SuiteResult(
+                Outcome.RUNTIME_ERROR, f"{missing[0]} {what} {stderr[-1000:]}".strip()
+            )
         if ended or not wanted:
             what = "the runner failed" if wanted else "no test ran"
-            return Outcome.RUNTIME_ERROR, f"{what}: {stderr[-1000:]}".strip(": ")
-        return Outcome.PASSED, ""
+            return SuiteResult(Outcome.RUNTIME_ERROR, f"{what}: {stderr[-1000:]}".strip(": "))
+        return SuiteResult(Outcome.PASSED)
 
     def _missing(self, run: Run) -> str:
         return self._lacking(run, self._tree)
@@ -266,3 +284,18 @@ class Project:
             shared_memory="shared_memory" in granted,
             only_fixed=tuple(tests) if "writable_tree" in granted else None,
         )
+
+
+def _wanted_tests(run: Run, expected: Expected | None, may_skip: bool) -> list[str]:
+    """The tests that must pass. A test that failed always counts."""
+    if expected is not None:
+        names = [*expected]
+    else:
+        names = run.named("passed") if may_skip else [*run.tests]
+    return [*dict.fromkeys([*names, *run.named("failed")])]
+
+
+def _unconfirmed(run: Run) -> SuiteResult:
+    """The result of a run that did not report the token: it reached a limit, or is forged."""
+    limit = failure(run.result) if run.result.killed else None
+    return SuiteResult(*limit) if limit else SuiteResult(Outcome.WRONG_ANSWER, FORGED)

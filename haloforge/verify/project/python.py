@@ -98,6 +98,9 @@ class Pytest(Runner):
             files[pytest_main.BUNDLE] = _without(pytest_bundle(place.sandbox, place.settings), own)
         return Launch((*toolchains.PYTHON, "-c", _MAIN), tree, files=files)
 
+    def is_test(self, name: str) -> bool:
+        return "::" in name
+
     def read(self, result: RunResult) -> Iterator[TestResult]:
         return announced_results(result.stdout)
 

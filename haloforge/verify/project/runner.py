@@ -72,6 +72,10 @@ class Runner(ABC):
     assertion = re.compile(r"(?i)assert|expect")
     """Matches in the message of a test that failed by a wrong result, not by a crash."""
 
+    def is_test(self, name: str) -> bool:
+        """Whether a name in the report belongs to a test, and not to a file or a whole suite."""
+        return bool(name)
+
     @abstractmethod
     def require(self, place: Workplace) -> str:
         """The version of its tools. Raises ResourceError if one is missing."""

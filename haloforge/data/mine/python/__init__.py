@@ -5,7 +5,14 @@ from haloforge.data.mine.python.configuration import commands, default_paths, su
 from haloforge.data.mine.python.hints import is_doctest, source_of, without_last_example
 from haloforge.data.mine.python.mutating import mutations_of, without_docstring
 from haloforge.data.mine.python.source import candidate_of, candidate_rows, candidates, wrong_bodies
-from haloforge.data.mine.python.testing import collect, command_for, file_of, function_of, trace
+from haloforge.data.mine.python.testing import (
+    collect,
+    command_for,
+    file_of,
+    function_of,
+    trace,
+    without_parameters,
+)
 
 __all__ = [
     "LANGUAGE",
@@ -30,6 +37,7 @@ __all__ = [
     "trace",
     "without_docstring",
     "without_last_example",
+    "without_parameters",
     "wrong_bodies",
 ]
 LANGUAGE, SUFFIX, STOP_AT_FAILURE = "python", ".py", "-x"

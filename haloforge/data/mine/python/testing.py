@@ -91,6 +91,11 @@ def function_of(test: str) -> str:
     return re.sub(r"@\d+$", "", test)
 
 
+def without_parameters(test: str) -> str:
+    """The function of a test, from its name in pytest's report."""
+    return test.partition("[")[0]
+
+
 def command_for(
     command: Sequence[str], tests: Sequence[str], files: Mapping[str, bytes]
 ) -> list[str]:
