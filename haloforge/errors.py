@@ -1,5 +1,7 @@
 """Errors by who can fix them. A bad sample is none: it is data, with an outcome in its verdict."""
 
+from threading import Event
+
 UNPARSED = (SyntaxError, ValueError, RecursionError, MemoryError)
 """What `ast.parse` raises for invalid Python; the last two for code that is nested too deeply."""
 
@@ -30,6 +32,15 @@ class InfraError(HaloforgeError):
     """An infrastructure failure (dead actor, missing compiler, full disk): never a sample's."""
 
     exit_code = 4
+
+
+class StoppedError(HaloforgeError):
+    """Work in another thread was asked to stop."""
+
+
+def raise_if_stopped(stop: Event | None) -> None:
+    if stop is not None and stop.is_set():
+        raise StoppedError("sampling was stopped")
 
 
 AT_FAULT = "the problem's "

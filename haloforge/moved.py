@@ -22,6 +22,7 @@ _KEPT = {
     ),
     "console": "cli.output report.display report.progress report.quiet report.stages",
     "files": "data.jsonl data.rows data.specs data.streams",
+    "legacy": "episodes.hosting runtime.served_episodes",
     "observe": "benchmark.environment",
     "runtime": "each_node nodes reaper sampling session update versions watch",
     "sandbox": (
@@ -76,6 +77,7 @@ _RENAMED = {
     "report.page.clockwork": "report.page.timeline",
     "rollout.cores": "rollout.actor",
     "rollout.requests": "rollout.stage",
+    "runtime.served": "runtime.sources.server",
     "serve.settings": "config.serve",
     "train.sittings": "train.attempts",
     "verify.function.proxies": "verify.function.client",
@@ -91,6 +93,16 @@ MOVED = {
 } | {f"haloforge.{old}": f"haloforge.{new}" for old, new in _RENAMED.items()}
 
 NAMES = {
+    "runtime.sampling.in_passes": "runtime.judging.in_passes",
+    "episodes.playing.Agent": "episodes.engine_chat.EngineAgent",
+    "episodes.playing.Job": "episodes.chat.EpisodeJob",
+    "episodes.playing.Played": "episodes.playing.EpisodeResult",
+    "runtime.episodes.episode_verifiers": "legacy.sampling.episode_verifiers",
+    "runtime.sources.server.judge_and_commit": "legacy.sampling.judge_and_commit",
+    "runtime.sampling.store_of": "runtime.sources.base.store_of",
+    "runtime.sampling.left_of": "runtime.sources.engines.left_of",
+    "runtime.sampling.engine_restarts": "runtime.sources.engine_watch.engine_restarts",
+    "raft.teaching.taught": "legacy.sampling.taught",
     "data.mine.checks.caught": "legacy.mining.caught",
     "rollout.custom.EnvironmentSource": "files.classes.ClassSource",
     "data.mine.python.testing.commands": "data.mine.python.configuration.commands",

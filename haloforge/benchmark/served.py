@@ -1,19 +1,16 @@
 """Benchmarks of a model behind an OpenAI-compatible address."""
 
-import os
 from dataclasses import dataclass, field
-from pathlib import Path
 
 from haloforge.benchmark.results import MeasureSettings
 from haloforge.config import Settings
 from haloforge.config.generate import GenerateSettings
 from haloforge.errors import InfraError, InputError, ResourceError
-from haloforge.model.bases import Base
 from haloforge.model.policy import Policy
-from haloforge.runtime.sampling import Draw, store_of
-from haloforge.runtime.served import Server, Wanted
+from haloforge.runtime.sampling import Draw
 from haloforge.runtime.session import Session
-from haloforge.store.shards import committed_ids, compact
+from haloforge.runtime.sources.base import external_policy
+from haloforge.runtime.sources.server import Server, ServerSource
 from haloforge.store.storage import is_served
 from haloforge.tasks.suites.protocol import OFFICIAL
 from haloforge.tasks.task import Task
@@ -36,8 +33,7 @@ def policy_to_measure(session: Session, name: str | None) -> Policy:
         address, settings.benchmark.served_model, "--served-model", settings.generate
     )
     shown = f"served-{server.backend.model.replace('/', '--')}"
-    base = Base(shown, shown, Path(os.devnull), server.digest)
-    return ServedPolicy(shown, base, None, server.digest, server=server)
+    return ServedPolicy(**vars(external_policy(shown, server.digest)), server=server)
 
 
 def ask_and_judge(session: Session, draw: Draw, server: Server, settings: Settings) -> None:
@@ -50,29 +46,18 @@ def ask_and_judge(session: Session, draw: Draw, server: Server, settings: Settin
             f"problem '{plain[0]}' is a text to continue, but a server is asked by chat; use "
             "problems or a prompt style for chat models"
         )
-    store, title = store_of(session, draw, settings.verify), draw.title
-    wanted = [Wanted(draw.run, 0, p, at) for p in draw.problems for at in range(draw.samples)]
-    store.resume()
-    committed = committed_ids(draw.folder)
-    samples, counts = server.sampling_as(draw.sampling, settings.generate).samples(
-        session,
-        [each for each in wanted if each.sample_id not in committed],
-        system=settings.system,
-        sampling=draw.sampling,
-        folder=draw.folder,
-        title=title,
+    server = server.sampling_as(draw.sampling, settings.generate)
+    missing = ServerSource(session, server, settings.system, verify=settings.verify).fill(draw)
+    if not missing.num_samples:
+        return
+    total = len(draw.problems) * draw.samples
+    left = f"{draw.title}: {missing.num_samples} of {total} requests have no answer"
+    if missing.out_of_budget:
+        raise ResourceError(f"{left}, since generate.max_tokens is used up; raise it to go on")
+    raise InfraError(
+        f"{left}, such as one for problem '{missing.problem_id}' ({missing.failure}); the same "
+        "command sends only these again"
     )
-    store.judge(samples)
-    compact(draw.folder)
-    answered = committed | {each.sample_id for each in samples}
-    if missing := [each.problem.problem_id for each in wanted if each.sample_id not in answered]:
-        left = f"{title}: {len(missing)} of {len(wanted)} requests have no answer"
-        if counts.capped:
-            raise ResourceError(f"{left}, since generate.max_tokens is used up; raise it to go on")
-        raise InfraError(
-            f"{left}, such as one for problem '{missing[0]}' ({counts.why}); the same command "
-            "sends only these again"
-        )
 
 
 def as_requested(measured: MeasureSettings, generate: GenerateSettings) -> MeasureSettings:

@@ -11,7 +11,7 @@ import signal
 import threading
 from collections.abc import AsyncGenerator, Callable, Iterator
 from contextlib import aclosing, contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 from urllib.parse import urlsplit
 from urllib.request import getproxies, proxy_bypass
@@ -98,10 +98,12 @@ def converse(
     stage: Stage,
 ) -> RequestCounts:
     """As `ask`, with the requests of each dialogue one after another. `stage` counts dialogues."""
-    return asyncio.run(_Client(backend, settings, answers, stage).run(dialogues))
+    return asyncio.run(RequestSender(backend, settings, answers, stage).run(dialogues))
 
 
-class _Client:
+class RequestSender:
+    """Sends the requests of dialogues in an event loop."""
+
     def __init__(
         self, backend: Backend, settings: GenerateSettings, answers: Answers, stage: Stage
     ) -> None:
@@ -127,7 +129,7 @@ class _Client:
         ) as session:
             syncing = asyncio.create_task(self._keep_synced())
             try:
-                with _interrupts(self._interrupt):
+                with _interrupts(self.interrupt):
                     await self._run_workers(session, dialogues)
             except BaseExceptionGroup as errors:
                 raise errors.exceptions[0] from None
@@ -135,8 +137,15 @@ class _Client:
                 syncing.cancel()
         if self._error:
             raise self._error
-        self._result.capped = self._budget.empty
-        return self._result
+        return self.counts
+
+    @property
+    def counts(self) -> RequestCounts:
+        return replace(self._result, capped=self._budget.empty)
+
+    @property
+    def num_in_flight(self) -> int:
+        return len(self._in_flight)
 
     async def _run_workers(self, session: ClientSession, dialogues: Iterator[Dialogue]) -> None:
         async with asyncio.TaskGroup() as group:
@@ -181,15 +190,16 @@ class _Client:
         self._result.answered += 1
         self._failures = 0
 
-    def _interrupt(self) -> None:
+    def interrupt(self) -> None:
+        """Stops as for Ctrl-C. If it has stopped already, it drops the requests in flight."""
         if self._error:
             for worker in self._workers:
                 worker.cancel()
             return
-        self._stop(KeyboardInterrupt())
+        self.stop(KeyboardInterrupt())
         self._stage.note = f"waiting for {len(self._in_flight)} answers; Ctrl-C again stops at once"
 
-    def _stop(self, error: BaseException) -> None:
+    def stop(self, error: BaseException) -> None:
         """Sends no more requests, and lets those in flight finish."""
         self._error = self._error or error
         for worker in {*self._workers} - self._in_flight - {asyncio.current_task()}:
@@ -204,7 +214,7 @@ class _Client:
             try:
                 return await self._send(session, request, messages)
             except HaloforgeError as error:
-                self._stop(error)
+                self.stop(error)
                 return None
             except FailedError as failure:
                 if is_later and isinstance(failure, ContextFullError):
@@ -227,7 +237,7 @@ class _Client:
         self._result.why = why
         self._failures += 1
         if self._failures >= (_MOST_FAILURES if len(self._answers) else _MOST_FIRST_FAILURES):
-            self._stop(
+            self.stop(
                 InfraError(
                     f"{self._backend.url}: {self._failures} requests in a row were not answered "
                     f"({why}); the same command resumes from the answers that it has"

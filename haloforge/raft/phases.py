@@ -1,13 +1,13 @@
 """The four phases of a cycle. Each reads and writes files, so that any of them can be resumed."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from copy import copy
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from itertools import compress
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
 import ray
 from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
@@ -20,13 +20,13 @@ from haloforge.raft.opening import Opened
 from haloforge.raft.policies import Policies
 from haloforge.raft.reporting import describe_data, report_selection, selection_warnings
 from haloforge.raft.rounds import sizes
-from haloforge.raft.select import Selection, select
+from haloforge.raft.select import Selection, choose_samples, select
 from haloforge.raft.statistics import keep_record, record_skipped
-from haloforge.raft.teaching import taught
+from haloforge.raft.teaching import teacher_rows
 from haloforge.raft.training_set import TrainingSet
 from haloforge.rollout.pool import call
 from haloforge.runtime.optimizer_state import is_due
-from haloforge.runtime.sampling import left_of
+from haloforge.runtime.sources.engines import left_of
 from haloforge.runtime.staying import make_room_for_trainers
 from haloforge.runtime.update import update_policy
 from haloforge.schema import Problem, digest
@@ -38,6 +38,7 @@ from haloforge.train.objectives import BatchSize
 from haloforge.train.settings import TrainSettings
 
 PHASES = ["sample_and_verify", "select", "train", "evaluate"]
+_T = TypeVar("_T")
 
 
 @dataclass
@@ -116,8 +117,6 @@ class TrainingCycle:
         run, selection = self.run, self._select_samples()
         for path in (selection.path.with_name(DROPPED), selection.path):
             saved(path)  # `select` does not upload to object storage
-        if run.teacher:
-            selection = taught(run.session, run.teacher, selection, self._problems)
         if selection.rows and not self._rows().has_loss(run.training.thoughts):
             selection = selection.as_empty()
         rates = record_rates(
@@ -145,13 +144,22 @@ class TrainingCycle:
             "seed": run.session.settings.seed,
             "objective": run.objective,
         }
-        if run.schedule.selects_in_driver:
-            return select(**arguments)
+        if run.teacher is None:
+            return self._selecting(partial(select, **arguments))
+        chosen = self._selecting(partial(choose_samples, **arguments))
+        present = chosen.problem_ids(self._problems)
+        taught = teacher_rows(run.session, run.teacher, chosen.selection, self._problems, present)
+        return self._selecting(partial(chosen.write, taught))
+
+    def _selecting(self, step: Callable[[], _T]) -> _T:
+        """Runs a step of the selection in the process that the schedule chooses."""
+        if self.run.schedule.selects_in_driver:
+            return step()
         here = NodeAffinitySchedulingStrategy(ray.get_runtime_context().get_node_id(), soft=False)
         task = ray.remote(num_cpus=0, scheduling_strategy=here, name=f"select cycle {self.number}")
         failure = f"raft cycle {self.number}: selection stopped"
-        selection: Selection = call([task(select).remote(**arguments)], failure)[0]
-        return selection
+        result: _T = call([task(lambda run: run()).remote(step)], failure)[0]
+        return result
 
     def _rows(self) -> TrainingSet:
         run = self.run

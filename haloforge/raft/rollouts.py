@@ -1,9 +1,6 @@
 """The samples of each cycle: in rounds and later attempts, within a budget, or drawn ahead."""
 
-import ctypes
-import sys
 import threading
-import time
 import traceback
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
@@ -23,15 +20,18 @@ from haloforge.raft.refilling import Refilling
 from haloforge.raft.rounds import Round, most_answers, rounds, sizes
 from haloforge.rollout.settings import Sampling
 from haloforge.runtime.repairing import repair_and_judge
-from haloforge.runtime.sampling import Draw, draw_and_judge, left_of
+from haloforge.runtime.sampling import Draw, draw_and_judge
 from haloforge.runtime.session import Session
+from haloforge.runtime.sources.engines import left_of
 from haloforge.schema import Problem, digest
 from haloforge.store.clock import StageTimer
 from haloforge.store.layout import SECONDS, CycleFolder
 from haloforge.store.repairs import later_attempts
 from haloforge.store.shards import generated_tokens
 
-_ENDS_S, _ATTEMPTS = 10.0, 3  # of a thread that is interrupted
+_STOP_S = 30.0
+"""How long a failed run waits for its sampling thread, which may be waiting for an engine's
+start."""
 
 
 @dataclass(frozen=True)
@@ -83,7 +83,9 @@ class Rollouts:
             )
         return chosen
 
-    def sample(self, policy: Policy, cycle: int, planned: Plan) -> None:
+    def sample(
+        self, policy: Policy, cycle: int, planned: Plan, stop: threading.Event | None = None
+    ) -> None:
         """Samples the `planned` problems from `policy`, then repairs of what failed."""
         rules, budget, most = self.rules, self.rules.budget, most_answers(self.rules)
         folder, title = self.samples(cycle), f"raft cycle {cycle}"
@@ -103,6 +105,7 @@ class Rollouts:
             folder=folder,
             title=title,
             budget=budget,
+            stop=stop,
         )
         verify = self.session.settings.verify
         all_rounds = chain(rounds(folder, problems, rules, verify), self._refills(cycle))
@@ -155,21 +158,22 @@ class Rollouts:
         if planned is None:
             yield
             return
+        stop = threading.Event()
 
         def sample() -> None:
             clock = StageTimer(self.samples(cycle) / SECONDS)
             with self.session.report.aside():
-                run = partial(self.sample, policy, cycle, planned)
+                run = partial(self.sample, policy, cycle, planned, stop)
                 clock.time("sample_and_verify", run)
 
-        with self.session.observer.phase("train", cycle - 1), beside(sample):
+        with self.session.observer.phase("train", cycle - 1), beside(sample, stop):
             yield
 
 
 @contextmanager
-def beside(work: Callable[[], None]) -> Iterator[None]:
+def beside(work: Callable[[], None], stop: threading.Event | None = None) -> Iterator[None]:
     """Runs `work` in a thread beside the block and waits for both; then raises the error of `work`.
-    Where the block fails, Ctrl-C included, `work` gets a KeyboardInterrupt."""
+    If the block fails or is interrupted, it sets `stop`, which `work` should watch."""
     errors: list[BaseException] = []
 
     def run() -> None:
@@ -186,29 +190,9 @@ def beside(work: Callable[[], None]) -> Iterator[None]:
         yield
         thread.join()
     except BaseException:
-        _interrupt(thread)
+        if stop is not None:
+            stop.set()
+            thread.join(_STOP_S)
         raise
     if errors:
         raise errors[0]
-
-
-def _interrupt(thread: threading.Thread) -> None:
-    """Ends `thread` as Ctrl-C ends the main one. It notices that between two of Python's own steps;
-    a callback may swallow it."""
-    for _ in range(_ATTEMPTS):
-        if thread.is_alive():
-            ident, error = ctypes.c_ulong(thread.ident or 0), ctypes.py_object(KeyboardInterrupt)
-            # In Python 3.11, a new thread has its parent's id until it runs. It would get the
-            # exception instead, and the parent would wait for its start for ever.
-            deadline = time.monotonic() + _ENDS_S
-            while _is_starting_a_thread(ident.value) and time.monotonic() < deadline:
-                time.sleep(0.001)
-            ctypes.pythonapi.PyThreadState_SetAsyncExc(ident, error)
-            thread.join(_ENDS_S)
-
-
-def _is_starting_a_thread(ident: int) -> bool:
-    frame = sys._current_frames().get(ident)
-    while frame and frame.f_code is not threading.Thread.start.__code__:
-        frame = frame.f_back
-    return frame is not None

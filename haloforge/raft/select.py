@@ -127,6 +127,35 @@ class Selection:
         )
 
 
+@dataclass(frozen=True)
+class ChosenSamples:
+    """A selection that is not written yet, so that a teacher can still add to it."""
+
+    selection: Selection
+    run: Path
+    shards: list[Path]
+    kept: Columns
+    earlier: training_set.EarlierRows
+    problem_source: str
+
+    def problem_ids(self, problems: Sequence[Problem]) -> set[str]:
+        """The problems that have something to train on."""
+        names = {problems[place].problem_id for place in np.unique(self.kept["problem"])}
+        return names.union(*(part["problem_id"].to_pylist() for part in self.earlier.parts()))
+
+    def write(self, taught: Sequence[dict[str, Any]] = ()) -> Selection:
+        """Writes `trained.parquet`, which ends with the `taught` rows."""
+        names = [str(shard.relative_to(self.run)) for shard in self.shards]
+        parts = chain(
+            _parts(self.shards, names, self.kept, self.problem_source),
+            self.earlier.parts(),
+            [pa.Table.from_pylist([*taught], training_set.TRAINED_SCHEMA)],
+        )
+        selection = replace(self.selection, taught=len(taught))
+        training_set.write_training_set(selection.path, parts, selection.rows)
+        return selection
+
+
 def select(
     run: Path,
     cycle: int,
@@ -137,7 +166,20 @@ def select(
     objective: Objective = RAFT,
 ) -> Selection:
     """Selects the training data from the samples in `run/cycle_N`; writes `trained.parquet` and
-    `dropped.parquet` there.
+    `dropped.parquet` there. `choose_samples` has the rules."""
+    return choose_samples(run, cycle, problems, rules, verify, seed, objective).write()
+
+
+def choose_samples(
+    run: Path,
+    cycle: int,
+    problems: Sequence[Problem],
+    rules: RaftSettings,
+    verify: VerifySettings,
+    seed: int,
+    objective: Objective,
+) -> ChosenSamples:
+    """Chooses among the samples in `run/cycle_N`, and writes `dropped.parquet` there.
 
     Drops, in this order (docs/raft.md explains each rule): infrastructure errors and problems with
     faulty tests, rewards below `reward_threshold`, trivial programs, answers cut off at the length
@@ -148,7 +190,7 @@ def select(
     `objective` that also learns from wrong answers keeps all that were scored, are not cut off and
     have an advantage over the others, those that were cut off among them.
 
-    Reads the samples twice and holds some 50 bytes of each, 100 while sorting. Raises InfraError
+    Holds some 50 bytes of each sample, 100 while sorting. Raises InfraError
     where they cannot be read.
     """
     folder = CycleFolder(run, cycle).samples
@@ -171,18 +213,14 @@ def select(
     room = None if rules.max_train_samples is None else rules.max_train_samples - len(kept)
     until = cycle if rules.train_on == "all" else 1
     earlier = training_set.EarlierRows(run, until, own["form"], room)
-    names = [str(shard.relative_to(run)) for shard in shards]
-    parts = chain(_parts(shards, names, own, rules.prompts), earlier.parts())
     # A problem that only a later round solves would rest as too hard, just when it can teach.
     late = (scan.measured[1] == 0) & (scan.solved > 0)
     scan.candidates.dropped.write(folder, [problem.problem_id for problem in problems])
-    path = folder / TRAINED
-    training_set.write_training_set(path, parts, len(kept) + earlier.counts.kept)
     first_outcomes = np.array(OUTCOMES)[own["outcome"][is_first]]
     outcomes, numbers = np.unique(first_outcomes, return_counts=True)
     skipped = _skipped(candidates, kept, rules, objective)
-    return Selection(
-        path=path,
+    selection = Selection(
+        path=folder / TRAINED,
         cycle=cycle,
         samples=scan.outcomes.total(),
         above_threshold=scan.above_threshold,
@@ -205,6 +243,9 @@ def select(
         has_tests=bool(scan.has_tests.any()),
         skipped_rows=int(skipped.rows),
         skipped_tokens=int(skipped.tokens),
+    )
+    return ChosenSamples(
+        selection, run=run, shards=shards, kept=own, earlier=earlier, problem_source=rules.prompts
     )
 
 

@@ -13,19 +13,19 @@ from haloforge.client.answers import FILE, Answers
 from haloforge.model.policy import Policy
 from haloforge.rollout.settings import Sampling
 from haloforge.runtime.committing import SampleStore
-from haloforge.runtime.sampling import Draw, draw_and_judge
-from haloforge.runtime.served import Server, Wanted
 from haloforge.runtime.session import Session
+from haloforge.runtime.sources.base import Draw, SampleSource, external_policy
+from haloforge.runtime.sources.engines import EngineSource
+from haloforge.runtime.sources.references import ReferenceSource
+from haloforge.runtime.sources.server import Server, ServerSource
 from haloforge.schema import Problem, digest
+from haloforge.schema.sample import EndReason
 from haloforge.store.judged import is_solved, read_joined
 from haloforge.store.layout import TEACHER, RunFolder
 from haloforge.store.shards import archive_corrupt, lost_ids, sample_shards
-from haloforge.tasks.task import Task
 
-REFERENCE = "reference"
-"""The writer of a sample that is a problem's reference."""
 _READ = ["sample_id", "problem_id", "index", "completion", "policy", "finish_reason"]
-_READ += ["outcome", "reward", "trivial", "messages"]
+_READ += ["outcome", "reward", "trivial", "messages", "end_reason"]
 
 
 class Teacher:
@@ -58,20 +58,16 @@ class Teacher:
     def completions(self, problems: Sequence[Problem], cycle: int) -> list[dict[str, Any]]:
         """A right sample, with its verdict and its `shard`, for each problem that gets one. Raises
         InfraError if a server keeps failing, and what sampling raises."""
-        folder = self._folder(cycle)
         title = f"raft cycle {cycle}" if cycle else "raft"
         title += ", teacher" if self.model else ", references"
         self._judge_lost(title)
-        for index in range(self._rules.teacher_samples if self.model else 0):
-            if wanted := self._wanted(problems, cycle, index):
-                self._ask(wanted, folder, f"{title}, try {index + 1}")
-                self._read(folder)
+        if self.model:
+            for index in range(self._rules.teacher_samples):
+                draw = self._draw(problems, cycle, index, f"{title}, try {index + 1}")
+                self._fill(self._source(draw.folder), draw)
         if self._rules.use_references:
-            wanted = self._wanted(problems, cycle, self._rules.teacher_samples)
-            texts = ((each, Task(each.problem).reference_completion()) for each in wanted)
-            if samples := [each.sample(text, REFERENCE) for each, text in texts if text]:
-                self._store(folder, title).judge(samples)
-                self._read(folder)
+            draw = self._draw(problems, cycle, self._rules.teacher_samples, title)
+            self._fill(ReferenceSource(self._session), draw)
         return [self._right[p.problem_id] for p in problems if p.problem_id in self._right]
 
     def _folder(self, cycle: int) -> Path:
@@ -82,48 +78,39 @@ class Teacher:
         verify = self._session.settings.verify
         return SampleStore(self._session, folder, title, problems=self._problems, verify=verify)
 
-    def _wanted(self, problems: Sequence[Problem], cycle: int, index: int) -> list[Wanted]:
-        return [
-            Wanted(self._run, cycle, each, index)
-            for each in problems
-            if each.problem_id not in self._right and index not in self._asked[each.problem_id]
-        ]
-
-    def _ask(self, wanted: Sequence[Wanted], folder: Path, title: str) -> None:
-        session, (_, cycle, _, index) = self._session, wanted[0]
-        if isinstance(self.model, Policy):
-            draw = Draw(
-                policy=self.model,
-                problems=[*self._problems.values()],
-                samples=1,
-                sampling=self._sampling,
-                run=self._run,
-                cycle=cycle,
-                folder=folder,
-                title=title,
-                first=index,
-                only={each.problem.problem_id for each in wanted},
-            )
-            draw_and_judge(session, draw)
-            return
-        assert self.model is not None
+    def _source(self, folder: Path) -> SampleSource:
+        if not isinstance(self.model, Server):
+            return EngineSource(self._session)
         spent = sum(tokens for other, tokens in self._spent.items() if other != folder)
-        samples, counts = self.model.samples(
-            session,
-            wanted,
-            system=self._system,
+        return ServerSource(self._session, self.model, self._system, spent_tokens=spent)
+
+    def _draw(self, problems: Sequence[Problem], cycle: int, index: int, title: str) -> Draw:
+        """The sample with this index, for each problem that has neither it nor a right one."""
+        unsolved = {each.problem_id for each in problems} - self._right.keys()
+        return Draw(
+            policy=self.model if isinstance(self.model, Policy) else external_policy(TEACHER, ""),
+            problems=[*self._problems.values()],
+            samples=1,
             sampling=self._sampling,
-            folder=folder,
+            run=self._run,
+            cycle=cycle,
+            folder=self._folder(cycle),
             title=title,
-            spent=spent,
+            first=index,
+            only={name for name in unsolved if index not in self._asked[name]},
         )
-        self._store(folder, title).judge(samples)
-        if counts.capped:
-            session.report.warn(f"{title}: warning: generate.max_tokens is used up")
-        if counts.given_up:
-            session.report.warn(
-                f"{title}: warning: {counts.given_up} requests failed ({counts.why}); a later "
-                "cycle that needs them sends them again"
+
+    def _fill(self, source: SampleSource, draw: Draw) -> None:
+        if not draw.only:
+            return
+        missing = source.fill(draw)
+        self._read(draw.folder)
+        if missing.out_of_budget:
+            self._session.report.warn(f"{draw.title}: warning: generate.max_tokens is used up")
+        elif missing.num_samples:
+            self._session.report.warn(
+                f"{draw.title}: warning: {missing.num_samples} requests failed "
+                f"({missing.failure}); a later cycle that needs them sends them again"
             )
 
     def _judge_lost(self, title: str) -> None:
@@ -144,9 +131,13 @@ class Teacher:
                 self._spent[folder] = log.tokens
 
     def _add(self, row: Mapping[str, Any]) -> None:
+        if row["end_reason"] == EndReason.INFRA_ERROR:  # it is played again when it is needed
+            return
         name = row["problem_id"]
         self._asked[name].add(row["index"])
         tested = self._session.settings.verify.tests(self._problems[name])
         is_whole = row["finish_reason"] != "length" and not row["trivial"]
         if is_whole and is_solved(row["outcome"], tested=tested):
-            self._right.setdefault(name, dict(row))
+            first = self._right.setdefault(name, dict(row))
+            if first["sample_id"] == row["sample_id"]:
+                first["shard"] = row["shard"]  # small shards may have been merged since

@@ -1,28 +1,23 @@
 """The teacher's part in a run: finding it, measuring it, and adding its completions to a cycle."""
 
 from collections.abc import Sequence
-from dataclasses import replace
-from itertools import chain
 from pathlib import Path
+from typing import Any
 
 import numpy as np
-import pyarrow as pa
-import pyarrow.parquet as pq
 
 from haloforge.errors import InputError
 from haloforge.model.policy import Policy, resolve_policy
 from haloforge.raft.schedule import schedule_of
 from haloforge.raft.select import Selection
 from haloforge.raft.teacher import Teacher
-from haloforge.raft.training_set import TRAINED_SCHEMA, with_all_columns, write_training_set
 from haloforge.rollout.settings import sampling_of
 from haloforge.runtime.sampling import Draw, draw_and_judge
-from haloforge.runtime.served import Server
 from haloforge.runtime.session import Session
+from haloforge.runtime.sources.server import Server
 from haloforge.schema import UNSCORED, Problem, digest
 from haloforge.store.judged import is_solved
 from haloforge.store.layout import TEACHER
-from haloforge.store.remote import saved
 from haloforge.store.shards import read_judged
 from haloforge.store.storage import is_served
 from haloforge.tasks.chat import trained_end_id
@@ -114,13 +109,17 @@ def compare_teacher(
     )
 
 
-def taught(
-    session: Session, teacher: Teacher, selection: Selection, problems: Sequence[Problem]
-) -> Selection:
-    """`selection` with the teacher's completions for those of the cycle's `problems` that were
-    sampled, were not solved, and have nothing else to train on."""
-    rules, cycle = session.settings.raft, selection.cycle
-    present = set(pq.read_table(selection.path, columns=["problem_id"])["problem_id"].to_pylist())
+def teacher_rows(
+    session: Session,
+    teacher: Teacher,
+    selection: Selection,
+    problems: Sequence[Problem],
+    present: set[str],
+) -> list[dict[str, Any]]:
+    """The rows to train on after those of `selection`: the teacher's completions for the cycle's
+    `problems` that were sampled, were not solved, and are not `present` in it."""
+    rules = session.settings.raft
+    cycle = selection.cycle
     failed = np.flatnonzero((selection.judged > 0) & (selection.solved == 0))
     unsolved = [problems[at] for at in failed if problems[at].problem_id not in present]
     if rules.max_train_samples is not None:
@@ -132,16 +131,9 @@ def taught(
         session.report.warn(f"raft cycle {cycle}: warning: {line}")
     else:
         session.report.detail(f"raft cycle {cycle}: {line}")
-    if rows:
-        # The index -1 keeps them apart from the policy's samples, which readers find by index.
-        own = {"cycle": cycle, "index": -1, "weight": 1.0, "problem_source": rules.prompts}
-        ranked = (
-            row | own | {"rank": rank, "form": int(digest(row["sample_id"]), 16)}
-            for rank, row in enumerate(rows, selection.rows)
-        )
-        with pq.ParquetFile(selection.path) as file:
-            before = (with_all_columns(pa.table(batch)) for batch in file.iter_batches())
-            parts = chain(before, [pa.Table.from_pylist([*ranked], TRAINED_SCHEMA)])
-            write_training_set(selection.path, parts, selection.rows + len(rows))
-        saved(selection.path)
-    return replace(selection, taught=len(rows))
+    # The index -1 keeps them apart from the policy's samples, which readers find by index.
+    own = {"cycle": cycle, "index": -1, "weight": 1.0, "problem_source": rules.prompts}
+    return [
+        row | own | {"rank": rank, "form": int(digest(row["sample_id"]), 16)}
+        for rank, row in enumerate(rows, selection.rows)
+    ]

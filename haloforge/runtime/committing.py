@@ -74,7 +74,7 @@ class SampleStore:
                 f"{self.title}: {manifest} cannot be read; its samples are regenerated"
             )
         if lost := frozenset(lost_ids(self.folder)):
-            problems = self._needed({row["problem_id"] for row in _stored(self.folder, lost)})
+            problems = self.needed({row["problem_id"] for row in _stored(self.folder, lost)})
             judge_again(self.session, self.folder, problems, self.title, self.verify)
 
     @contextmanager
@@ -95,7 +95,7 @@ class SampleStore:
         rows = {each.sample_id: each.model_dump() for each in samples if each.sample_id not in done}
         if not rows:
             return
-        problems = self._needed({row["problem_id"] for row in rows.values()})
+        problems = self.needed({row["problem_id"] for row in rows.values()})
         read: StoredRows = partial(list, [*rows.values()])
         with self.committing(len(rows)) as committer:
             for sample, verdict in judge_each(
@@ -103,7 +103,7 @@ class SampleStore:
             ):
                 committer.add(rows[sample["sample_id"]], verdict)
 
-    def _needed(self, names: set[str]) -> dict[str, Problem]:
+    def needed(self, names: set[str]) -> dict[str, Problem]:
         """Verifiers get only the problems that they need, since tests may take gigabytes."""
         return {name: self.problems[name] for name in names if name in self.problems}
 

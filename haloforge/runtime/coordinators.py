@@ -9,6 +9,7 @@ import time
 from collections.abc import Iterator
 from copy import copy
 from dataclasses import dataclass, replace
+from threading import Event
 from typing import Any
 
 import numpy as np
@@ -20,6 +21,7 @@ from ray.exceptions import RayError
 from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
 from haloforge.console.quiet import quiet_ray_data
+from haloforge.errors import raise_if_stopped
 from haloforge.groups import JudgedTables, Worked
 from haloforge.placement import Fleet
 from haloforge.ray_internals import actor_id, state
@@ -58,12 +60,12 @@ class Pass:
     staying: Verifiers | None = None
     """Verifiers that outlive the pass, in place of a new `fleet`."""
 
-    def judged(self, worked: Worked) -> JudgedTables:
+    def judged(self, worked: Worked, stop: Event | None = None) -> JudgedTables:
         """The samples with their verdicts as they come; `worked` gets the verifiers' reports.
         Raises what `judged_tables` does."""
         parts = self._parts(-(-len(self.pool.engines) // ENGINES))
         if len(parts) > 1:
-            yield from _coordinated(parts, worked)
+            yield from _coordinated(parts, worked, stop)
             return
         names = self.requests.problems(self.numbers)
         needed = ray.put(SharedProblems({name: self.problems[name] for name in names}))
@@ -72,7 +74,15 @@ class Pass:
         keeps_proxies = self.staying is not None or len(self.pool.engines) == 1
         sampled = rollout_stage(*asked, stay=keeps_proxies)
         yield from judged_tables(
-            self.verify, self.fleet, sampled, needed, self.title, worked, self.own, self.staying
+            self.verify,
+            self.fleet,
+            sampled,
+            needed,
+            title=self.title,
+            worked=worked,
+            own=self.own,
+            staying=self.staying,
+            stop=stop,
         )
 
     def _parts(self, count: int) -> "list[Pass]":
@@ -96,7 +106,7 @@ class Pass:
         return parts
 
 
-def _coordinated(parts: list[Pass], worked: Worked) -> JudgedTables:
+def _coordinated(parts: list[Pass], worked: Worked, stop: Event | None) -> JudgedTables:
     """What a coordinator for each of `parts` hands on. Where one died the others go on to their
     end, and then it raises ProcessDiedError."""
     task = ray.remote(num_cpus=0, max_retries=0, name=f"coordinate {parts[0].title}")(coordinate)
@@ -108,6 +118,7 @@ def _coordinated(parts: list[Pass], worked: Worked) -> JudgedTables:
     died: ProcessDiedError | None = None
     try:
         while streams:
+            raise_if_stopped(stop)
             for stream in ray.wait(streams, num_returns=1, timeout=1.0)[0]:  # to be interrupted
                 try:
                     samples, verdicts, reports = ray.get(next(stream))

@@ -1,17 +1,19 @@
 """Spreads episodes over verifiers and engines. Each advances by itself, and is committed whole."""
 
+from abc import ABC, abstractmethod
 from collections import Counter, deque
 from collections.abc import Iterator
-from contextlib import AbstractContextManager
 from dataclasses import dataclass, field, replace
+from threading import Event
 from typing import Any
 
 import ray
 from ray.actor import ActorHandle
-from ray.exceptions import RayError
 
+from haloforge.episodes.chat import ChatAgent, EpisodeJob
+from haloforge.episodes.engine_chat import EngineAgent
 from haloforge.episodes.episode import EpisodeSetup
-from haloforge.episodes.playing import Agent, Job, Played, play_and_judge
+from haloforge.episodes.playing import EpisodeResult, play_and_judge
 from haloforge.episodes.tokens import Frame, Template
 from haloforge.errors import InfraError, InputError
 from haloforge.rollout.budget import Budget
@@ -20,12 +22,11 @@ from haloforge.rollout.pool import EnginePool
 from haloforge.rollout.settings import Sampling
 from haloforge.rollout.stage import Done, Requests
 from haloforge.runtime.committing import Committer, SampleStore
-from haloforge.runtime.judging import ProcessDiedError, cause_of, counted
+from haloforge.runtime.judging import counted
 from haloforge.runtime.session import Session
 from haloforge.runtime.verifiers import RayVerifiers
 from haloforge.schema.sample import EndReason
-from haloforge.verify.settings import VerifySettings
-from haloforge.verify.workers.pool import NoVerifierError, VerifierDispatch
+from haloforge.verify.workers.pool import VerifierDispatch
 from haloforge.verify.workers.problems import SharedProblems
 
 MAX_FAILURES = 8
@@ -38,82 +39,103 @@ def episode_setup(session: Session, sampling: Sampling, system: str | None) -> E
     return EpisodeSetup(sampling.episodes, system, custom)
 
 
-def episode_verifiers(
-    session: Session, verify: VerifySettings, episodes: int
-) -> AbstractContextManager[list[ActorHandle]]:
-    """`RayVerifiers.for_episodes` as a function."""
-    return RayVerifiers(session, verify).for_episodes(episodes)
-
-
 @dataclass
-class EpisodePass:
-    """Plays the `requests` that are not `done`. None begins once the `budget` is used up."""
+class EpisodeScheduler(ABC):
+    """Plays the `requests` that are not `done`. Each subclass has one kind of model."""
 
     store: SampleStore
     requests: Requests
     done: Done
+    stop: Event | None = field(default=None, kw_only=True)
+
+    @abstractmethod
+    def _agent(self) -> ChatAgent: ...
+
+    @abstractmethod
+    def _may_begin(self, num_running: int) -> bool:
+        """Whether the model can take another episode. If none is running, false ends the pass."""
+
+    def _job(self, number: int, setup: EpisodeSetup) -> EpisodeJob:
+        return EpisodeJob(self.requests.sample(number))
+
+    def commit(self, committer: Committer) -> Iterator[None]:
+        """Yields after each episode. Raises ProcessDiedError if no verifier is left."""
+        session = self.store.session
+        title = self.store.title
+        num_left = len(self.requests) - self.done.count
+        failures = 0
+        with RayVerifiers(session, self.store.verify).actors(num_left, title) as actors:
+            worked = counted(session, replace(session.fleet, min_actors=len(actors)))
+            for result in self._results(actors):
+                self.done.add(result.sample["problem_id"], result.sample["index"])
+                committer.add(result.sample, result.verdict)
+                worked(result.work)
+                failures += result.sample["end_reason"] == EndReason.INFRA_ERROR
+                if failures == self.done.count == min(MAX_FAILURES, num_left):
+                    reason = result.verdict["diagnostics"]
+                    raise InfraError(f"{title}: no episode can be played: {reason}")
+                yield
+
+    def _results(self, actors: list[ActorHandle]) -> Iterator[EpisodeResult]:
+        agent = self._agent()
+        shared_agent = ray.put(agent)
+        numbers = self.done.left(len(self.requests))
+        problems = ray.put(SharedProblems(self.store.needed(self.requests.problems(numbers))))
+
+        def send(actor: ActorHandle, job: EpisodeJob, *use: Any) -> Any:
+            job.attempts += 1
+            return actor.call.remote(play_and_judge, *use, shared_agent, job)
+
+        per_verifier = self.store.session.settings.rollout.episodes_per_verifier
+        dispatch = VerifierDispatch[EpisodeJob](actors, problems, send, per_verifier, self.stop)
+        waiting = deque(numbers.tolist())
+        capacity = per_verifier * len(actors)
+        while True:
+            while waiting and dispatch.num_jobs < capacity and self._may_begin(dispatch.num_jobs):
+                dispatch.waiting.append(self._job(waiting.popleft(), agent.setup))
+            if not dispatch.num_jobs:
+                return
+            yield from filter(None, dispatch.advance())
+
+
+@dataclass
+class EpisodePass(EpisodeScheduler):
+    """Episodes on the engines of `pool`. None begins once the `budget` is used up."""
+
     pool: EnginePool
     sampling: Sampling
     budget: Budget
     _load: Counter[int] = field(default_factory=Counter)
     """The number of episodes on each engine."""
+    _last_job: EpisodeJob | None = None
 
-    def commit(self, committer: Committer) -> Iterator[None]:
-        """Yields after each episode. Raises ProcessDiedError if no verifier is left."""
-        session, title = self.store.session, self.store.title
-        left, failures = len(self.requests) - self.done.count, 0
-        try:
-            with episode_verifiers(session, self.store.verify, left) as actors:
-                worked = counted(session, replace(session.fleet, min_actors=len(actors)))
-                for sample, verdict, work, _ in self._played(actors):
-                    self.done.add(sample["problem_id"], sample["index"])
-                    committer.add(sample, verdict)
-                    worked(work)
-                    failures += sample["end_reason"] == EndReason.INFRA_ERROR
-                    if failures == self.done.count == min(MAX_FAILURES, left):
-                        raise InfraError(
-                            f"{title}: no episode can be played: {verdict['diagnostics']}"
-                        )
-                    yield
-        except NoVerifierError:
-            raise ProcessDiedError(f"{title} stopped: no verifier is left") from None
-        except RayError as error:
-            raise cause_of(error, title) from error
+    def _may_begin(self, num_running: int) -> bool:
+        return not self.budget.used_up
 
-    def _played(self, actors: list[ActorHandle]) -> Iterator[Played]:
-        agent, numbers = self._agent(), self.done.left(len(self.requests))
-        needed = {name: self.store.problems[name] for name in self.requests.problems(numbers)}
-        shared, waiting = ray.put(agent), deque(numbers.tolist())
-
-        def send(actor: ActorHandle, job: Job, *use: Any) -> Any:
-            job.attempts += 1
-            return actor.call.remote(play_and_judge, *use, shared, job)
-
-        each = self.store.session.settings.rollout.episodes_per_verifier
-        dispatch = VerifierDispatch[Job](actors, ray.put(SharedProblems(needed)), send, each)
-        last: Job | None = None
+    def _results(self, actors: list[ActorHandle]) -> Iterator[EpisodeResult]:
         self._load.clear()
-        while self._load.total() or (waiting and not self.budget.used_up):
-            while waiting and self._load.total() < each * len(actors) and not self.budget.used_up:
-                dispatch.waiting.append(last := self._job(waiting.popleft(), agent, last))
-                self._load[last.engine] += 1
-            for played in dispatch.advance():
-                self._load[played.engine] -= 1
-                self.budget.tokens -= played.sample["num_tokens"]
-                yield played
+        for result in super()._results(actors):
+            self._load[result.engine] -= 1
+            self.budget.tokens -= result.sample["num_tokens"]
+            yield result
 
-    def _job(self, number: int, agent: Agent, last: Job | None) -> Job:
+    def _job(self, number: int, setup: EpisodeSetup) -> EpisodeJob:
         """The episodes of a problem share an engine, which then computes their prompt once."""
-        sample, seed = self.requests.sample(number), self.requests.seeded_prompt(number).seed
-        if last and last.sample["problem_id"] == sample["problem_id"]:
-            return Job(sample, last.opening, last.engine, seed)
-        turns = agent.setup.opening(self.store.problems[sample["problem_id"]])
-        opening = Frame.of_prompt(self.store.session.tokenizer(agent.policy.base), turns)
-        return Job(
-            sample, opening, min(range(len(agent.engines)), key=self._load.__getitem__), seed
-        )
+        job = super()._job(number, setup)
+        job.seed = self.requests.seeded_prompt(number).seed
+        problem_id = job.sample["problem_id"]
+        if self._last_job and self._last_job.sample["problem_id"] == problem_id:
+            job.opening = self._last_job.opening
+            job.engine = self._last_job.engine
+        else:
+            tokenizer = self.store.session.tokenizer(self.pool.policy.base)
+            job.opening = Frame.of_prompt(tokenizer, setup.opening(self.store.problems[problem_id]))
+            job.engine = min(range(len(self.pool.engines)), key=self._load.__getitem__)
+        self._load[job.engine] += 1
+        self._last_job = job
+        return job
 
-    def _agent(self) -> Agent:
+    def _agent(self) -> EngineAgent:
         session, policy = self.store.session, self.pool.policy
         try:
             template = Template.of(session.tokenizer(policy.base))
@@ -121,7 +143,7 @@ class EpisodePass:
             raise InputError(
                 f"rollout.max_turns: {policy.name} takes no second turn: {error}"
             ) from None
-        return Agent(
+        return EngineAgent(
             engines=self.pool.engines,
             policy=policy,
             sampling=self.sampling,

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Callable, Iterable, Iterator
+from threading import Event
 from typing import Any, TypeVar
 
 import ray
@@ -15,7 +16,7 @@ from ray.exceptions import (
 )
 
 from haloforge.console.progress import Stage
-from haloforge.errors import HaloforgeError, InfraError, InputError, ResourceError
+from haloforge.errors import HaloforgeError, InfraError, InputError, ResourceError, raise_if_stopped
 from haloforge.groups import JudgedTables, Worked, blocks_in, rows_in, tables_in, tables_of
 from haloforge.observe.observer import Observer
 from haloforge.placement import Fleet
@@ -107,6 +108,7 @@ def judged_tables(
     worked: Worked | None = None,
     own: OwnSource | None = None,
     staying: Verifiers | None = None,
+    stop: Event | None = None,
 ) -> JudgedTables:
     """The groups of `samples` with their verdicts, in the order in which `fleet` judges them, or
     the verifiers that are `staying`.
@@ -114,13 +116,13 @@ def judged_tables(
     `problems` refers to the problems by id; `worked` gets the verifiers' reports; `own` is the
     custom verifier of the settings, for nodes without its file. Where the stage stops, raises the
     HaloforgeError that stopped it, or an InfraError that names the stage `title` (ProcessDiedError
-    where a process or a node died).
+    where a process or a node died). Raises StoppedError soon after `stop` is set.
     """
     if staying is None:
         judged = tables_in(verify_stage(samples, problems, settings, fleet, own), worked)
     else:
-        judged = tables_of(staying.judged(blocks_in(samples), problems), worked)
-    with NodeWatch() as watch:
+        judged = tables_of(staying.judged(blocks_in(samples), problems, stop), worked)
+    with NodeWatch(stop) as watch:
         try:
             for tables in judged:
                 watch.came()
@@ -132,6 +134,7 @@ def judged_tables(
                 if isinstance(error, RayError):
                     raise cause_of(error, title) from error
                 raise
+    raise_if_stopped(stop)
     if watch.ended:
         raise ProcessDiedError(f"{title} stopped: a node is gone, and no results came; {_RESUMES}")
 

@@ -6,33 +6,44 @@ import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import closing, contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from itertools import islice
+from threading import Event
 from typing import Any, TypeAlias, TypeVar
 
 import ray
 from ray.actor import ActorHandle
+from ray.exceptions import RayError
 from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
-from haloforge.groups import rows_in
+from haloforge.groups import Rows, group, rows_in, tables_of
 from haloforge.placement import Fleet
 from haloforge.rollout.pool import call
 from haloforge.runtime import judging
 from haloforge.runtime.each_node import alive_nodes
-from haloforge.runtime.judging import JudgedRows, StoredRows, in_passes, judged_tables
+from haloforge.runtime.judging import (
+    JudgedRows,
+    ProcessDiedError,
+    StoredRows,
+    cause_of,
+    in_passes,
+    judged_tables,
+)
 from haloforge.runtime.local_session import LocalSession
 from haloforge.runtime.session import Session
-from haloforge.schema import Problem
+from haloforge.schema import SAMPLE_SCHEMA, Problem
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import Verifier
-from haloforge.verify.workers.local import LocalPool
-from haloforge.verify.workers.pool import VerifierPool, Verifiers
+from haloforge.verify.workers.local import LocalPool, Row
+from haloforge.verify.workers.pool import NoVerifierError, VerifierPool, Verifiers
 from haloforge.verify.workers.problems import SharedProblems
 from haloforge.verify.workers.stored import STORED_SCHEMA, StoredSamples
 
 Problems: TypeAlias = "Mapping[str, Problem] | ray.ObjectRef[Any]"
 """Problems by id, or a reference to them in Ray's object store."""
+SampleBatches: TypeAlias = Iterable[Rows]
+"""Samples as they arrive. A source that is waiting yields an empty list now and then."""
 _T = TypeVar("_T")
 
 
@@ -42,10 +53,18 @@ class VerifierProvider(ABC):
 
     session: Session
     settings: VerifySettings
+    stop: Event | None = None
+    """Ends the wait for actors' verdicts on arriving samples."""
 
     @abstractmethod
     def judge(self, rows: StoredRows, problems: Problems, title: str) -> JudgedRows:
         """Yields the stored samples of one pass with their verdicts, in any order."""
+
+    @abstractmethod
+    def judge_arriving(
+        self, batches: SampleBatches, problems: Mapping[str, Problem], num_samples: int, title: str
+    ) -> JudgedRows:
+        """Yields at most `num_samples` samples from this process, each as soon as it is judged."""
 
     @abstractmethod
     def check_nodes(self, check_for: Callable[[int, int], Callable[[], _T]]) -> list[_T]:
@@ -57,9 +76,17 @@ class LocalVerifiers(VerifierProvider):
     """Threads of this process."""
 
     def judge(self, rows: StoredRows, problems: Problems, title: str) -> JudgedRows:
+        samples = ({name: row.get(name) for name in STORED_SCHEMA.names} for row in rows())
+        return self._judged(samples, problems)
+
+    def judge_arriving(
+        self, batches: SampleBatches, problems: Mapping[str, Problem], num_samples: int, title: str
+    ) -> JudgedRows:
+        return self._judged((row for batch in batches for row in (*batch, None)), problems)
+
+    def _judged(self, samples: Iterable[Row | None], problems: Problems) -> JudgedRows:
         observer = self.session.observer
         verifier = Verifier(self.settings, problems)
-        samples = ({name: row.get(name) for name in STORED_SCHEMA.names} for row in rows())
         began = time.monotonic()
         observer.verifiers(1)
         with closing(LocalPool(verifier, self.session.fleet.max_actors)) as pool:
@@ -99,6 +126,18 @@ class RayVerifiers(VerifierProvider):
             stored.judged()
             yield sample, verdict
 
+    def judge_arriving(
+        self, batches: SampleBatches, problems: Mapping[str, Problem], num_samples: int, title: str
+    ) -> JudgedRows:
+        shared = ray.put(SharedProblems(problems))
+        groups = (group(batch, SAMPLE_SCHEMA) for batch in batches)
+        with self.actors(num_samples, title) as actors:
+            fleet = replace(self.session.fleet, min_actors=len(actors))
+            worked = judging.counted(self.session, fleet)
+            yield from rows_in(
+                tables_of(Verifiers(actors).judged(groups, shared, self.stop), worked)
+            )
+
     def check_nodes(self, check_for: Callable[[int, int], Callable[[], _T]]) -> list[_T]:
         resource = self.settings.resource or "CPU"
         nodes = [node["NodeID"] for node in alive_nodes() if node["Resources"].get(resource)]
@@ -117,14 +156,19 @@ class RayVerifiers(VerifierProvider):
         return pool.verifiers(fleet, self.settings.own()) if pool else None
 
     @contextmanager
-    def for_episodes(self, num_episodes: int) -> Iterator[list[ActorHandle]]:
-        """The persistent verifiers, or new ones. An error ends them, and so their workspaces."""
+    def actors(self, num_samples: int, title: str) -> Iterator[list[ActorHandle]]:
+        """The persistent verifiers, or new ones. An error ends them, and so their workspaces.
+        Raises ProcessDiedError if none is left."""
         per_verifier = self.session.settings.rollout.episodes_per_verifier
-        pool = self._persistent_pool() or VerifierPool(self.settings, num_episodes, per_verifier)
+        pool = self._persistent_pool() or VerifierPool(self.settings, num_samples, per_verifier)
         try:
             yield pool.verifiers(self.session.fleet, self.settings.own()).actors
-        except BaseException:
+        except BaseException as error:
             pool.stop()
+            if isinstance(error, NoVerifierError):
+                raise ProcessDiedError(f"{title} stopped: no verifier is left") from None
+            if isinstance(error, RayError):
+                raise cause_of(error, title) from error
             raise
         if pool is not self.session.verifier_pool:
             pool.stop()
@@ -134,9 +178,11 @@ class RayVerifiers(VerifierProvider):
         return pool if pool and pool.settings == self.settings else None
 
 
-def verifiers_of(session: Session, settings: VerifySettings) -> VerifierProvider:
+def verifiers_of(
+    session: Session, settings: VerifySettings, stop: Event | None = None
+) -> VerifierProvider:
     kind = LocalVerifiers if isinstance(session, LocalSession) else RayVerifiers
-    return kind(session, settings)
+    return kind(session, settings, stop)
 
 
 def judge_stored(

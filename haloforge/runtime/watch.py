@@ -20,10 +20,11 @@ class NodeWatch:
 
     Where nothing has come for `PATIENCE_S` and Ray has fewer CPUs than at the beginning, they are
     shut down, and `ended` is true. Whoever waits for their results then sees the end of them, or an
-    error of any class.
+    error of any class. The same happens when `stop` is set.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, stop: threading.Event | None = None) -> None:
+        self._stop = stop or threading.Event()
         self.ended = False
         self._cpus, self._came_at = 0.0, 0.0
         self._over = threading.Event()
@@ -49,7 +50,8 @@ class NodeWatch:
             threads = threading.enumerate()
             executors |= {each for each in threads if isinstance(each, StreamingExecutor)}
             waited = time.monotonic() - self._came_at
-            if waited > PATIENCE_S and living_cpus() < self._cpus:
+            is_stopped = self._stop.is_set() and bool(executors)
+            if is_stopped or (waited > PATIENCE_S and living_cpus() < self._cpus):
                 self.ended = True
                 for executor in executors:
                     executor.shutdown(force=True)  # or its actors would keep their bookings

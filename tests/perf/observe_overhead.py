@@ -28,6 +28,7 @@ from haloforge.raft.select import select
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.settings import Sampling
 from haloforge.runtime import sampling
+from haloforge.runtime.sources import engines as engine_source
 from haloforge.schema import Problem
 from tests.perf.simulation import ReplayEngine, delay_verdicts
 from tests.support.fakes.session import FakeSession
@@ -44,7 +45,7 @@ def simulated():
     ray.data.DataContext.get_current().enable_progress_bars = False
     ray.data.DataContext.get_current().print_on_execution_start = False
     engine = ray.remote(ReplayEngine).options(num_cpus=0, max_concurrency=10_000)
-    sampling._prompts = lambda *_: [Prompt([1])] * _PROBLEMS
+    engine_source._prompts = lambda *_: [Prompt([1])] * _PROBLEMS
     delay_verdicts(_SLOTS)
     yield pool_of([engine.remote() for _ in range(_ENGINES)], int(_SLOTS / _ENGINES / 1.5))
     ray.shutdown()

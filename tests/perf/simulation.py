@@ -57,6 +57,7 @@ from haloforge.rollout import stage
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.settings import Sampling
 from haloforge.runtime import coordinators, judging, sampling
+from haloforge.runtime.sources import engines as engine_source
 from haloforge.schema import SAMPLE_SCHEMA, VERDICT_SCHEMA, Problem, digest
 from haloforge.store.shards import read_judged
 from tests.support.fakes.session import FakeSession
@@ -188,8 +189,7 @@ def simulate(
         fleet=Fleet(parts, parts, 0.1),
         engines=lambda _: pool,
     )
-    patched = sampling
-    patched._prompts = lambda *_: [Prompt([1])] * len(problems)
+    engine_source._prompts = lambda *_: [Prompt([1])] * len(problems)
     shape = Sampling(temperature=0.7, top_p=1.0, max_tokens=256, stop_at_fence=True)
     samples -= samples % len(problems)
     driver = psutil.Process()
@@ -242,7 +242,7 @@ def committing(samples=40 * 4096, tokens=_ANSWER_TOKENS):
     table = pa.Table.from_pylist(texts, schema=SAMPLE_SCHEMA)
     making = 0.0
 
-    def judged(asked, worked):
+    def judged(asked, worked, stop):
         nonlocal making
         for begin in range(0, samples, 4096):
             began = time.process_time()
@@ -259,9 +259,9 @@ def committing(samples=40 * 4096, tokens=_ANSWER_TOKENS):
             yield part, found
 
     problems = [Problem(problem_id=f"p{n}", prompt="?", language="cpp") for n in range(4096)]
-    sampling._prompts = lambda *_: [Prompt([1])] * len(problems)
-    sampling.Pass.judged = judged
-    sampling._EngineWatch.check = lambda watch: None
+    engine_source._prompts = lambda *_: [Prompt([1])] * len(problems)
+    coordinators.Pass.judged = judged
+    engine_source.EngineWatch.check = lambda watch: None
     session = FakeSession(
         settings=load_settings(None, {}),
         fleet=Fleet(1, 1, 0.1),

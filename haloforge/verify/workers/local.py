@@ -1,8 +1,7 @@
 """Judges on this machine's cores, without Ray."""
 
 from collections.abc import Callable, Generator, Iterable
-from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
-from itertools import islice
+from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, as_completed, wait
 from typing import Any, TypeVar
 
 from haloforge.store.cgroups import usable_cores
@@ -23,29 +22,30 @@ class LocalPool:
         self._num_threads = num_threads or settings.actors or settings.max_actors or usable_cores()
         self._unfinished: set[Future[Any]] = set()
 
-    def judge(self, samples: Iterable[Row]) -> Generator[tuple[Row, Row], None, None]:
+    def judge(self, samples: Iterable[Row | None]) -> Generator[tuple[Row, Row], None, None]:
         """Yields each sample with its verdict, in the order in which they finish."""
         return self.map(self.verifier.verify, samples)
 
     def map(
-        self, function: Callable[[_Job], _Result], jobs: Iterable[_Job]
+        self, function: Callable[[_Job], _Result], jobs: Iterable[_Job | None]
     ) -> Generator[tuple[_Job, _Result], None, None]:
         """Yields each job with its result, in the order in which they finish. It reads at most two
-        jobs ahead for each thread."""
-        remaining = iter(jobs)
+        jobs ahead for each thread. While its next job is not ready, `jobs` may yield None, so that
+        results are not held back."""
         submitted: dict[Future[_Result], _Job] = {}
         threads = ThreadPoolExecutor(self._num_threads, thread_name_prefix="verifier")
         try:
-            while True:
-                for job in islice(remaining, 2 * self._num_threads - len(submitted)):
+            for job in jobs:
+                if job is not None:
                     future = threads.submit(function, job)
                     submitted[future] = job
                     self._unfinished.add(future)
                     future.add_done_callback(self._unfinished.discard)
-                if not submitted:
-                    return
-                for future in wait(submitted, return_when=FIRST_COMPLETED).done:
+                timeout = 0 if len(submitted) < 2 * self._num_threads else None
+                for future in wait(submitted, timeout, FIRST_COMPLETED).done:
                     yield submitted.pop(future), future.result()
+            for future in as_completed(submitted):
+                yield submitted[future], future.result()
         finally:
             threads.shutdown(wait=False, cancel_futures=True)
 

@@ -14,6 +14,7 @@ import ray
 from ray.actor import ActorHandle
 from ray.exceptions import ActorUnschedulableError, ObjectLostError, OutOfMemoryError, RayActorError
 
+from haloforge.errors import raise_if_stopped
 from haloforge.groups import split_group
 from haloforge.placement import Fleet
 from haloforge.ray_internals import actor_id, state
@@ -43,17 +44,20 @@ class Verifiers:
         return replace(self, actors=self.actors[index % len(self.actors) :: count])
 
     def judged(
-        self, groups: Iterable[pa.Table], problems: "ray.ObjectRef[Any]"
+        self,
+        groups: Iterable[pa.Table],
+        problems: "ray.ObjectRef[Any]",
+        stop: threading.Event | None = None,
     ) -> Iterator[pa.Table]:
         """The samples of `groups` with their verdicts, as `verify_stage` gives them. Raises
         NoVerifierError, and Ray's error for what a verifier raises."""
-        dispatch = VerifierDispatch[pa.Table](self.actors, problems, _judge_group, IN_FLIGHT)
+        dispatch = VerifierDispatch[pa.Table](self.actors, problems, _judge_group, IN_FLIGHT, stop)
         for group in groups:
             dispatch.waiting += split_group(group, len(self.actors))
             yield from dispatch.advance(timeout_s=0)
             while dispatch.waiting:  # so that engines wait for slow verifiers
                 yield from dispatch.advance()
-        while dispatch.waiting or dispatch.sent:
+        while dispatch.num_jobs:
             yield from dispatch.advance()
 
 
@@ -72,7 +76,9 @@ class VerifierDispatch(Generic[_Job]):
         problems: "ray.ObjectRef[Any]",
         send: Callable[..., Any],
         in_flight: int,
+        stop: threading.Event | None = None,
     ) -> None:
+        self._stop = stop
         self.waiting: deque[_Job] = deque()
         self.sent: dict[ray.ObjectRef, tuple[int, _Job]] = {}
         self._call, self._most = send, in_flight
@@ -81,6 +87,11 @@ class VerifierDispatch(Generic[_Job]):
         self._starting = {self._start(index): index for index in range(len(actors))}
         self._up_at = time.monotonic()
 
+    @property
+    def num_jobs(self) -> int:
+        """The number of jobs that have not finished."""
+        return len(self.waiting) + len(self.sent)
+
     def _start(self, index: int) -> "ray.ObjectRef[Any]":
         ready = self._actors[index].use.options(max_task_retries=-1)  # through its restarts
         started: ray.ObjectRef[Any] = ready.remote([self._problems], self._stage)
@@ -88,6 +99,7 @@ class VerifierDispatch(Generic[_Job]):
 
     def advance(self, timeout_s: float = 1.0) -> Iterator[Any]:
         """Sends what verifiers have room for, and yields what they have finished."""
+        raise_if_stopped(self._stop)
         self._send()
         awaited = [*self.sent, *self._starting]
         ray.wait(awaited, timeout=timeout_s)

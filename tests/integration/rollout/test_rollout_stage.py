@@ -205,7 +205,7 @@ def test_every_sample_is_judged_or_given_up_and_those_again_the_next_time(
     problems = [Problem(problem_id=f"p{n}", prompt="?", language="none") for n in range(6)]
     sleeps = {problem.problem_id: 10 for problem in problems} | {"p3": KILLS}
     prompts = [Prompt([sleep]) for sleep in sleeps.values()]
-    monkeypatch.setattr("haloforge.runtime.sampling._prompts", lambda *_: prompts)
+    monkeypatch.setattr("haloforge.runtime.sources.engines._prompts", lambda *_: prompts)
     monkeypatch.setattr("haloforge.runtime.judging.PASS_ROWS", 8)  # two passes
     monkeypatch.setattr("haloforge.rollout.stage._PASS", 0)
     fencing = ray.remote(FencingEngine).options(num_cpus=0, max_concurrency=100).remote()

@@ -44,7 +44,9 @@ def test_one_is_lost_and_no_sample_is(tmp_path, monkeypatch):
     flags = {"verify.verifier": f"{tmp_path / 'own.py'}:Right", "verify.cache": False}
     problems = [Problem(problem_id=f"p{n}", prompt="?", language="none") for n in range(PROBLEMS)]
     monkeypatch.setattr(coordinators, "ENGINES", ENGINES // 2)
-    monkeypatch.setattr(sampling, "_prompts", lambda *_: [Prompt([700])] * PROBLEMS)
+    monkeypatch.setattr(
+        "haloforge.runtime.sources.engines._prompts", lambda *_: [Prompt([700])] * PROBLEMS
+    )
     ray.init("local", num_cpus=2, include_dashboard=False, log_to_driver=False)
     engine = ray.remote(FencingEngine).options(num_cpus=0, max_concurrency=100)
     pool = pool_of([engine.remote() for _ in range(ENGINES)], 2)

@@ -46,13 +46,15 @@ def test_a_verifier_without_room_is_waited_for_no_more(tmp_path, monkeypatch):
     watches = []
 
     class Kept(watch.NodeWatch):
-        def __init__(self):
-            super().__init__()
+        def __init__(self, stop):
+            super().__init__(stop)
             watches.append(self)
 
     monkeypatch.setattr(watch, "PATIENCE_S", 10)
     monkeypatch.setattr(judging, "NodeWatch", Kept)
-    monkeypatch.setattr(sampling, "_prompts", lambda *_: [Prompt([10])] * len(problems))
+    monkeypatch.setattr(
+        "haloforge.runtime.sources.engines._prompts", lambda *_: [Prompt([10])] * len(problems)
+    )
     # The proxy stays here, or its loss would end the pass at once.
     monkeypatch.setattr(DataContext.get_current(), "scheduling_strategy", "DEFAULT")
     monkeypatch.setattr(DataContext.get_current(), "enable_progress_bars", False)

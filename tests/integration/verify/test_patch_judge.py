@@ -167,3 +167,13 @@ def test_carriage_returns_in_a_test_patch_reach_the_tests():
     test += "    assert len(open('checks/a.csv', 'rb').read()) == add(1, 2)\n"
     row = ROW | {"hidden_files": {HIDDEN: test}, "test_patch": diff("checks/a.csv", None, "a\r\n")}
     assert judged(row, FIX)["outcome"] == "passed"
+
+
+@pytest.mark.parametrize("runner", EXAMPLES)
+def test_each_runner_names_the_test_that_failed(runner):
+    row, path = with_bug(EXAMPLES[runner])
+    problem = parse_problem(row | {"prompt": "Fix it.", "environment": NAME}, "row")
+    project = one_verifier().patched_project(problem)
+    wrong = project.judge_changes({})
+    assert wrong.failed_test and wrong.diagnostics.startswith(f"{wrong.failed_test}: ")
+    assert project.judge_changes({path: b"(not code"}).failed_test is None

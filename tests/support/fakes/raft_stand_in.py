@@ -1,7 +1,6 @@
 """A run of RAFT with stand-ins for sampling, training and scoring."""
 
 import json
-import time
 from itertools import product
 from pathlib import Path
 from threading import current_thread, main_thread
@@ -118,8 +117,8 @@ class Run:
         write_cycle(draw.folder.parent, cycle, rows)
         if ahead and cycle - 1 in self.meets:
             self.meets[cycle - 1].wait(10)
-        while stops and self.hangs:
-            time.sleep(0.01)
+        if stops and self.hangs:
+            draw.stop.wait()
         if stops:
             raise InfraError("a node died")
 

@@ -144,7 +144,7 @@ def test_what_is_under_way_is_paid_and_waited_for(tmp_path, monkeypatch):
                 return web.json_response({"error": {"message": "empty"}}, status=402)
             return await super().answer(request)
 
-    stopped = called(monkeypatch, asking._Client, "_stop")
+    stopped = called(monkeypatch, asking.RequestSender, "stop")
     with Emptied().serving() as llm:
         llm.may_answer = lambda words: words == "words 0" or stopped.is_set()
         with pytest.raises(ResourceError, match="has no credit left"):
@@ -158,7 +158,7 @@ def test_what_is_under_way_is_paid_and_waited_for(tmp_path, monkeypatch):
 def test_ctrl_c_waits_for_what_is_under_way_and_a_second_one_for_nothing(
     tmp_path, monkeypatch, times
 ):
-    interrupted = called(monkeypatch, asking._Client, "_interrupt")
+    interrupted = called(monkeypatch, asking.RequestSender, "interrupt")
     presses = 0
 
     def may_answer(words):

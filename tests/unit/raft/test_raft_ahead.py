@@ -1,9 +1,7 @@
 """Samples that are drawn while the cycle before them trains, with the same stand-ins."""
 
 import json
-import time
-import traceback
-from threading import Barrier, Event, Thread
+from threading import Barrier, Event
 
 import pytest
 
@@ -90,24 +88,9 @@ def test_what_was_drawn_ahead_leaves_a_spoilt_adapter_to_be_trained_anew(begun, 
         run.go(cycles=3, overlap=True)  # the third was trained from it
 
 
-def test_sampling_is_not_interrupted_while_it_starts_a_thread():
-    starting, interrupted_in = Event(), []
-
-    class SlowThread(Thread):
-        def _bootstrap(self):
-            starting.set()
-            time.sleep(0.1)
-            super()._bootstrap()
-
-    def sample():
-        try:
-            SlowThread().start()
-            while True:
-                time.sleep(0.01)
-        except KeyboardInterrupt as error:
-            interrupted_in.extend(frame.name for frame in traceback.extract_tb(error.__traceback__))
-
-    with pytest.raises(InfraError), beside(sample):
-        starting.wait()
+def test_a_failure_stops_the_other_thread_and_waits_for_it():
+    stop = Event()
+    ended = []
+    with pytest.raises(InfraError), beside(lambda: ended.append(stop.wait(60)), stop):
         raise InfraError("the trainer died")
-    assert interrupted_in == ["sample"]
+    assert ended == [True]

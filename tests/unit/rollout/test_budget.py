@@ -79,12 +79,15 @@ def sample(tmp_path, monkeypatch):
     for name, stand_in in {
         "ray": ray,
         "rollout_stage": sampled,
-        "judged_tables": lambda _, __, rows, *___: (
+        "judged_tables": lambda _, __, rows, *___, **____: (
             tables(row, {**ROW[1], **row_ids(row)}) for row in rows
         ),
     }.items():
         monkeypatch.setattr(coordinators, name, stand_in)
-    monkeypatch.setattr(sampling, "_prompts", lambda _, __, asked: [Prompt([1])] * len(asked))
+    monkeypatch.setattr(
+        "haloforge.runtime.sources.engines._prompts",
+        lambda _, __, asked: [Prompt([1])] * len(asked),
+    )
     for module in (stage, dispatch):
         monkeypatch.setattr(module, "ray", ray)
     monkeypatch.setattr(stage, "HAND_ON_S", 0)
@@ -124,9 +127,9 @@ def test_no_more_is_sent_than_the_tokens_may_pay_for(sample):
 
 def test_time_counts_over_all_attempts(sample, monkeypatch):
     assert sample("50 tokens") == 6
-    monkeypatch.setattr(sampling, "working_seconds", lambda folder: 1800)
+    monkeypatch.setattr("haloforge.runtime.sources.engines.working_seconds", lambda folder: 1800)
     assert sample("30 min", engines=False) == 6
-    monkeypatch.setattr(sampling, "working_seconds", lambda folder: 1700)
+    monkeypatch.setattr("haloforge.runtime.sources.engines.working_seconds", lambda folder: 1700)
     assert sample("30 min") == 12
 
 

@@ -7,8 +7,8 @@ import pytest
 
 from haloforge.config import load_settings
 from haloforge.rollout.pool import EnginePool
-from haloforge.runtime.sampling import _EngineWatch, engine_restarts
 from haloforge.runtime.session import Session
+from haloforge.runtime.sources.engine_watch import EngineWatch, engine_restarts
 from tests.support.fakes.session import FakeSession
 from tests.support.fakes.sleeping_engine import pool_of
 from tests.support.processes import wait_until
@@ -34,29 +34,29 @@ def restarts(monkeypatch):
 def test_those_between_the_stages_count_for_the_next(tmp_path, restarts):
     engine = None
     pool = pool_of([engine])
-    with _EngineWatch(SESSION, pool, tmp_path / "cycle_1", "toy"):
+    with EngineWatch(SESSION, pool, tmp_path / "cycle_1", "toy"):
         restarts.append(1)
     restarts.append(3)  # while it trained
-    with _EngineWatch(SESSION, pool, tmp_path / "cycle_1" / "eval", "toy"):
+    with EngineWatch(SESSION, pool, tmp_path / "cycle_1" / "eval", "toy"):
         assert engine_restarts(tmp_path / "cycle_1") == 3, "a process that is killed tells nothing"
     assert engine_restarts(tmp_path / "cycle_1" / "eval") == 2
-    with _EngineWatch(SESSION, pool, tmp_path / "cycle_2", "toy"):
+    with EngineWatch(SESSION, pool, tmp_path / "cycle_2", "toy"):
         pass
     assert engine_restarts(tmp_path / "cycle_2") == 0
 
 
 def test_they_are_told_while_samples_come(tmp_path, restarts, monkeypatch, capsys):
     """Also after a check that failed."""
-    monkeypatch.setattr("haloforge.runtime.sampling._CHECK_S", 0.01)
+    monkeypatch.setattr("haloforge.runtime.sources.engine_watch._CHECK_S", 0.01)
     engine = None
-    with _EngineWatch(SESSION, pool_of([engine]), tmp_path, "toy") as watch:
+    with EngineWatch(SESSION, pool_of([engine]), tmp_path, "toy") as watch:
         restarts.append(None)
         time.sleep(0.1)
         assert engine_restarts(tmp_path) == 0 and watch.note == ""
         restarts.append(1)
         assert wait_until(lambda: engine_restarts(tmp_path) == 1, 30)
         assert watch.note == "engines restarted: 1"
-        monkeypatch.setattr("haloforge.runtime.sampling._CHECK_S", 60)
+        monkeypatch.setattr("haloforge.runtime.sources.engine_watch._CHECK_S", 60)
         time.sleep(0.1)
         restarts.append(2)
     assert engine_restarts(tmp_path) == 2
@@ -72,7 +72,7 @@ def test_the_first_token_stays_the_first_where_an_engine_is_restarted(
     session = Session(load_settings())
     session._pool = pool
     tokens = [[None, None], [7.0, 5.0], [None, 7.0], [30.0, 40.0]]
-    with _EngineWatch(SESSION, pool, tmp_path, "toy") as watch:
+    with EngineWatch(SESSION, pool, tmp_path, "toy") as watch:
         for first in tokens:
             told = [{"policy": pool.policy.digest, "first_token_at": each} for each in first]
             told.append({"policy": "another", "first_token_at": 1.0})

@@ -12,9 +12,9 @@ from ray.actor import ActorHandle
 
 from haloforge.client.answers import CUT_OFF, OVERFLOW, Answers
 from haloforge.client.asking import Dialogue
-from haloforge.episodes import hosting
 from haloforge.episodes.episode import ATTEMPTS, BrokenEnvironmentError, EpisodeSetup
 from haloforge.errors import InfraError, first_line
+from haloforge.legacy import hosting
 from haloforge.runtime.episodes import MAX_FAILURES
 from haloforge.runtime.judging import cause_of
 from haloforge.schema import Problem

@@ -1,0 +1,118 @@
+"""Sends requests from a thread, so that its caller can judge the replies that have arrived."""
+
+import asyncio
+import threading
+from collections.abc import Callable, Iterator
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import suppress
+from typing import NamedTuple, Self
+
+from haloforge.client.answers import Answer, Answers
+from haloforge.client.asking import Dialogue, RequestCounts, RequestSender
+from haloforge.client.backends import Backend
+from haloforge.config.generate import GenerateSettings
+from haloforge.console.progress import Report, Stage
+from haloforge.errors import StoppedError
+from haloforge.schema import Message
+
+
+class ChatRequest(NamedTuple):
+    name: str
+    messages: list[Message]
+    is_later_turn: bool = False
+
+
+class BackgroundClient:
+    """Holds the key, the rate limit and the log of replies for the length of a `with` block.
+
+    Requests in flight are paid for, so the end of the block waits for them, unless it gets Ctrl-C.
+    It then raises the error that made the client give up, as `ask` does.
+    """
+
+    def __init__(
+        self, backend: Backend, settings: GenerateSettings, log: Answers, report: Report
+    ) -> None:
+        self.log = log
+        self._report = report
+        self._sender = RequestSender(backend, settings, log, Stage("", None, "requests"))
+        self._loop = asyncio.new_event_loop()
+        self._queue = asyncio.Queue[ChatRequest]()
+        self._thread = ThreadPoolExecutor(1, thread_name_prefix="client")
+        self._running: Future[None] | None = None
+        self._replies: dict[str, Future[Answer | None]] = {}
+        self._lock = threading.RLock()
+        self._is_closed = False
+
+    @property
+    def counts(self) -> RequestCounts:
+        return self._sender.counts
+
+    @property
+    def is_exhausted(self) -> bool:
+        """Whether it has given up, or has used up its tokens."""
+        return self._is_closed or self.counts.capped
+
+    def submit(self, request: ChatRequest) -> Future[Answer | None]:
+        """The reply, or None if the request fails. A request that is logged or in flight is not
+        sent again. Any thread may call this."""
+        with self._lock:
+            if request.name in self._replies:
+                return self._replies[request.name]
+            reply = Future[Answer | None]()
+            self._replies[request.name] = reply
+            if request.name in self.log or self._is_closed:
+                self._resolve(request.name)
+            else:
+                self._loop.call_soon_threadsafe(self._queue.put_nowait, request)
+                # It starts only now, since the sender lets its first request go alone.
+                self._running = self._running or self._thread.submit(self._run)
+            return reply
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        try:
+            self._close(lambda: self._sender.stop(StoppedError()))
+            if self._sender.num_in_flight:
+                waiting = f"waiting for {self._sender.num_in_flight} replies"
+                self._report.say(f"{waiting}; Ctrl-C again stops at once")
+            error = self._running.exception() if self._running else None
+        finally:
+            self._close(self._sender.interrupt)
+            self._thread.shutdown()
+            self._loop.close()
+        if error and kind is None and not isinstance(error, StoppedError):
+            raise error
+
+    def _close(self, stop: Callable[[], None]) -> None:
+        with self._lock, suppress(RuntimeError):  # the loop has ended
+            self._is_closed = True
+            self._loop.call_soon_threadsafe(stop)
+
+    def _run(self) -> None:
+        with asyncio.Runner(loop_factory=lambda: self._loop) as runner:
+            try:
+                runner.run(self._sender.run(self._dialogues()))
+            finally:
+                with self._lock:
+                    self._is_closed = True
+                    for name in [*self._replies]:
+                        self._resolve(name)
+
+    def _dialogues(self) -> Iterator[Dialogue]:
+        while not self._is_closed:
+            yield self._next_request()
+
+    async def _next_request(self) -> Dialogue:
+        request = await self._queue.get()
+        try:
+            yield (request.name, request.messages), request.is_later_turn
+        finally:
+            self._resolve(request.name)
+
+    def _resolve(self, name: str) -> None:
+        answer = self.log.read(name) if name in self.log else None
+        with self._lock:
+            reply = self._replies.pop(name)
+        reply.set_result(answer)

@@ -1,0 +1,69 @@
+"""Lets processes on any node ask a server through the driver's client.
+
+The key and the log never leave the driver, and no request is sent after the driver has died.
+"""
+
+import asyncio
+import threading
+from collections.abc import Iterator
+from concurrent.futures import Future
+from contextlib import contextmanager, suppress
+from functools import partial
+
+import ray
+from ray.actor import ActorHandle
+from ray.exceptions import RayError
+from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
+
+from haloforge.client.answers import Answer
+from haloforge.client.background import BackgroundClient, ChatRequest
+
+_CONCURRENCY = 10_000  # far above the largest `generate.in_flight`
+
+
+class RequestRelay:
+    """An actor at which requests wait for the driver, which cannot be called itself."""
+
+    def __init__(self) -> None:
+        self._requests = asyncio.Queue[ChatRequest]()
+        self._replies: dict[str, asyncio.Future[Answer | None]] = {}
+
+    async def ask(self, request: ChatRequest) -> Answer | None:
+        if request.name not in self._replies:
+            self._replies[request.name] = asyncio.get_running_loop().create_future()
+            self._requests.put_nowait(request)
+        return await asyncio.shield(self._replies[request.name])
+
+    async def next_request(self) -> ChatRequest:
+        return await self._requests.get()
+
+    async def answer(self, name: str, answer: Answer | None) -> None:
+        self._replies.pop(name).set_result(answer)
+
+
+@contextmanager
+def relay_to(client: BackgroundClient) -> Iterator[ActorHandle]:
+    """A `RequestRelay` on this node, whose requests `client` answers until the block ends."""
+    here = NodeAffinitySchedulingStrategy(ray.get_runtime_context().get_node_id(), soft=False)
+    actor = ray.remote(num_cpus=0, max_concurrency=_CONCURRENCY, scheduling_strategy=here)
+    relay = actor(RequestRelay).remote()
+
+    def answer(name: str, reply: Future[Answer | None]) -> None:
+        relay.answer.remote(name, reply.result())
+
+    def forward() -> None:
+        try:
+            with suppress(RayError):  # the relay has ended
+                while True:
+                    request = ray.get(relay.next_request.remote())
+                    client.submit(request).add_done_callback(partial(answer, request.name))
+        finally:
+            ray.kill(relay)  # or its callers would wait for ever
+
+    thread = threading.Thread(target=forward, name="relay", daemon=True)
+    thread.start()
+    try:
+        yield relay
+    finally:
+        ray.kill(relay)
+        thread.join()

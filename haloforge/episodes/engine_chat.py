@@ -1,0 +1,71 @@
+"""Gets an episode's replies from the run's engines, and records their tokens."""
+
+from dataclasses import dataclass
+from operator import attrgetter
+from typing import Any
+
+from ray.actor import ActorHandle
+
+from haloforge.episodes.chat import ChatReply, EpisodeJob
+from haloforge.episodes.episode import EpisodeSetup
+from haloforge.episodes.tokens import Template, Trajectory
+from haloforge.model.policy import Policy
+from haloforge.rollout.dispatch import TurnDispatch
+from haloforge.rollout.engine import Prompt, Turn
+from haloforge.rollout.settings import Sampling
+from haloforge.schema import Message
+from haloforge.schema.sample import EndReason
+
+
+@dataclass(frozen=True)
+class EngineAgent:
+    """The one policy that writes all replies, and the engines that have it."""
+
+    engines: list[ActorHandle]
+    policy: Policy
+    sampling: Sampling
+    template: Template
+    restart_timeout_s: float
+    setup: EpisodeSetup
+
+    def chat_model(self, job: EpisodeJob) -> "EngineChatModel":
+        return EngineChatModel(self, job)
+
+
+class EngineChatModel:
+    """Tokenizes only the newest message, and appends it to the tokens so far."""
+
+    def __init__(self, agent: EngineAgent, job: EpisodeJob) -> None:
+        assert job.opening is not None
+        self._agent = agent
+        self._seed = job.seed
+        self._frame = job.opening
+        self._trajectory = Trajectory()
+        self._dispatch = TurnDispatch(
+            agent.engines,
+            policy=agent.policy,
+            sampling=agent.sampling,
+            restart_timeout_s=agent.restart_timeout_s,
+            prompt_of=attrgetter("prompt"),
+            first=job.engine,
+        )
+
+    def reply(self, messages: list[Message]) -> ChatReply | None:
+        """Raises InfraError if no engine is left."""
+        template = self._agent.template
+        trajectory = self._trajectory
+        so_far = trajectory.prompt_ids + trajectory.token_ids
+        prompt = Prompt(so_far, stop=(), reasoning=template.reasoning, seed=self._seed)
+        texts = template.texts(self._frame, messages[-1]["content"])
+        row = self._dispatch.reply(Turn(prompt, texts))
+        if "completion" not in row:
+            return None
+        trajectory.append(row["added_ids"], row["token_ids"], row["logprobs"])
+        self._frame = template.frame_after(trajectory.token_ids[-1])
+        limit = EndReason.CONTEXT if row["lacked_room"] else EndReason.MAX_TOKENS
+        return ChatReply(row["completion"], limit if row["finish_reason"] == "length" else None)
+
+    def sample_fields(self) -> dict[str, Any]:
+        sampling = self._agent.sampling
+        writer = {"policy": self._agent.policy.digest, "sampling": sampling.model_dump_json()}
+        return writer | self._trajectory.fields(sampling.logprobs)

@@ -1,0 +1,64 @@
+"""Counts the restarts of engines while they sample."""
+
+import threading
+from contextlib import suppress
+from pathlib import Path
+from typing import Self
+
+from haloforge.observe.activity import ENGINE
+from haloforge.rollout.pool import EnginePool
+from haloforge.runtime.session import Session
+from haloforge.store.layout import ENGINE_RESTARTS, EVAL
+from haloforge.store.repairs import later_attempts
+from haloforge.store.run import write_atomic
+from haloforge.store.shards import (
+    stored_restarts,
+)
+
+_CHECK_S = 30.0
+
+
+def engine_restarts(folder: Path) -> int:
+    """How many engines died and were restarted for the samples in `folder`, for later attempts and
+    in its folder `eval`: while those were made, or since the stage before. A count that cannot be
+    read is 0."""
+    return sum(map(stored_restarts, (folder, *later_attempts(folder), folder / EVAL)))
+
+
+class EngineWatch:
+    """Reports and stores how many engines were restarted since the stage before, and has the pool
+    note when the first token of its policy came. In a thread, as it asks Ray about each engine."""
+
+    def __init__(self, session: Session, pool: EnginePool, folder: Path, title: str) -> None:
+        self._report, self._observer, self._pool = session.report, session.observer, pool
+        self._folder, self._title = folder, title
+        self._over = threading.Event()
+        self._thread = threading.Thread(target=self._watch, name="engines", daemon=True)
+        self.note = ""
+
+    def __enter__(self) -> Self:
+        self.check()
+        self._thread.start()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._over.set()
+        self._thread.join()
+        self.check()
+
+    def _watch(self) -> None:
+        while not self._over.wait(_CHECK_S):
+            with suppress(Exception):  # the last check raises it, if the cause persists
+                self.check()
+
+    def check(self) -> None:
+        """Asks about all engines now."""
+        self._pool.note_first_token()
+        if restarts := self._pool.new_restarts():
+            died = f"{self._title}: {restarts} engines died"
+            self._report.say(f"{died}; their requests were sent again")
+            self._observer.restarted(ENGINE, restarts)
+            total = stored_restarts(self._folder) + restarts
+            self.note = f"engines restarted: {total}"
+            self._report.failed(died)
+            write_atomic(self._folder / ENGINE_RESTARTS, str(total))
