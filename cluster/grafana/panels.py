@@ -77,6 +77,7 @@ class Panel:
 
 SCORED, RIGHT_ONES = f'outcome!~"{"|".join(UNSCORED)}"', 'outcome="passed"'
 LENGTH, OTHER_SIGNS = 'sign="mean_tokens"', 'sign!="mean_tokens"'
+NO_LOAD = 'measure!="requests_per_engine"'
 JUDGED = f"sum({of('samples_total', SCORED)})"
 PASSED = f"sum({of('samples_total', RIGHT_ONES)})"
 WORKS = f"{of('stage_seconds')} and changes({of('stage_seconds')}[1m]) > 0"
@@ -359,6 +360,14 @@ ROWS: dict[str, tuple[Panel, ...]] = {
             (Ask(f"max by (run) ({of('health', LENGTH)})", "{{run}}"),),
             "suffix: tokens",
             width=12,
+            steps=True,
+        ),
+        Panel(
+            "Age of samples, and cache hits",
+            "The age of the trained tokens in cycles (raft.max_staleness), and the fraction of "
+            "prompt tokens in the prefix cache. In episodes, a low fraction means repeated work.",
+            (Ask(f"max by (run, measure) ({of('rollouts', NO_LOAD)})", "{{run}} {{measure}}"),),
+            width=24,
             steps=True,
         ),
     ),

@@ -11,9 +11,12 @@ from haloforge.store.storage import is_served
 from haloforge.train.objectives import find_objective
 
 _OF_LONG_CYCLES = ("train_on", "learning_rate_decay", "min_learning_rate")
+# These decide what to sample from results that partial rollouts do not wait for.
+_SYNCHRONOUS = ("adaptive", "attempts", "budget", "curriculum", "max_refills")
 _NEEDS = {
     "overlong_penalty": "overlong_buffer",
     "max_refills": "problems_per_cycle",
+    "max_staleness": "problems_per_cycle",
     "prefix_group_size": "problems_per_cycle",
 }
 _Share = Annotated[float, Field(ge=0, le=1)]
@@ -181,6 +184,10 @@ class RaftSettings(Section):
     partial_credit: float = Field(0.0, ge=0, le=1)
     """Fraction of its graded reward that a completion gets if it fails its tests, so that one that
     runs is preferred to one that does not compile. With 1, the graded reward is used as it is."""
+    max_staleness: int = Field(0, ge=0)
+    """Maximum age, in cycles, of the tokens that a cycle trains on. Above 0, a cycle does not wait
+    for its longest sample: unfinished samples continue under the next policy (partial rollouts).
+    Requires `problems_per_cycle`."""
 
     def problems_in_cycle(self, problems: int) -> int:
         """How many of this many problems a cycle takes."""
@@ -261,6 +268,9 @@ class RaftSettings(Section):
         for name, needed in _NEEDS.items():
             if name in changed and needed not in changed:
                 raise InputError(f"raft.{name} needs raft.{needed}")
+        for name in _SYNCHRONOUS if self.max_staleness else ():
+            if name in changed:
+                raise InputError(f"raft.{name} cannot be used with raft.max_staleness")
         if self.epsilon_low or self.epsilon_high:
             objective(1.0, 1).set_clipping(self.epsilon_low, self.epsilon_high)
         if self.max_refills and self.adaptive:

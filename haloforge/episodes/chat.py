@@ -21,6 +21,9 @@ class ChatReply(NamedTuple):
 class ChatModel(Protocol):
     """A model in one episode."""
 
+    context_tokens: int
+    """The length of the conversation, up to the end of its last reply."""
+
     def reply(self, messages: list[Message]) -> ChatReply | None:
         """Returns None if the conversation fills the model's context. Raises NoReplyError."""
 

@@ -19,7 +19,7 @@ from haloforge.schema.sample import EndReason
 
 @dataclass(frozen=True)
 class EngineAgent:
-    """The one policy that writes all replies, and the engines that have it."""
+    """The policy that writes the replies, and the engines that have it."""
 
     engines: list[ActorHandle]
     policy: Policy
@@ -27,6 +27,8 @@ class EngineAgent:
     template: Template
     restart_timeout_s: float
     setup: EpisodeSetup
+    is_partial: bool = False
+    """Whether episodes continue under later policies."""
 
     def chat_model(self, job: EpisodeJob) -> "EngineChatModel":
         return EngineChatModel(self, job)
@@ -37,13 +39,15 @@ class EngineChatModel:
 
     def __init__(self, agent: EngineAgent, job: EpisodeJob) -> None:
         assert job.opening is not None
+        self.context_tokens = 0
         self._agent = agent
+        self._policy = agent.policy.digest
         self._seed = job.seed
         self._frame = job.opening
         self._trajectory = Trajectory()
         self._dispatch = TurnDispatch(
             agent.engines,
-            policy=agent.policy,
+            policy=None if agent.is_partial else agent.policy,
             sampling=agent.sampling,
             restart_timeout_s=agent.restart_timeout_s,
             prompt_of=attrgetter("prompt"),
@@ -60,12 +64,16 @@ class EngineChatModel:
         row = self._dispatch.reply(Turn(prompt, texts))
         if "completion" not in row:
             return None
-        trajectory.append(row["added_ids"], row["token_ids"], row["logprobs"])
+        trajectory.append(
+            row["added_ids"], row["token_ids"], row["logprobs"], row.get("policy_versions")
+        )
+        self.context_tokens = len(trajectory.prompt_ids) + len(trajectory.token_ids)
+        self._policy = row["policy"]
         self._frame = template.frame_after(trajectory.token_ids[-1])
         limit = EndReason.CONTEXT if row["lacked_room"] else EndReason.MAX_TOKENS
         return ChatReply(row["completion"], limit if row["finish_reason"] == "length" else None)
 
     def sample_fields(self) -> dict[str, Any]:
         sampling = self._agent.sampling
-        writer = {"policy": self._agent.policy.digest, "sampling": sampling.model_dump_json()}
+        writer = {"policy": self._policy, "sampling": sampling.model_dump_json()}
         return writer | self._trajectory.fields(sampling.logprobs)

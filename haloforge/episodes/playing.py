@@ -21,6 +21,7 @@ class EpisodeResult(NamedTuple):
     verdict: dict[str, Any]
     work: dict[str, Any]
     engine: int
+    context_tokens: int = 0
 
 
 def play(episode: Episode, model: ChatModel) -> dict[str, Any]:
@@ -39,10 +40,12 @@ def play_and_judge(actor: VerifierActor, agent: ChatAgent, job: EpisodeJob) -> E
     problem = verifier.problem_of(job.sample)
     reason = f"{ATTEMPTS} verifiers died during this episode"
     for _ in range(job.attempts, ATTEMPTS + 1):
+        model = agent.chat_model(job)
         try:
             with closing(Episode(problem, verifier, agent.setup)) as episode:
-                sample = job.sample | play(episode, agent.chat_model(job))
-            return EpisodeResult(sample, actor.judge(sample), actor.work(), job.engine)
+                sample = job.sample | play(episode, model)
+            verdict = actor.judge(sample)
+            return EpisodeResult(sample, verdict, actor.work(), job.engine, model.context_tokens)
         except BrokenEnvironmentError as error:
             reason = str(error)
         except NoReplyError:

@@ -7,6 +7,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Any, NamedTuple, Self
 
 from haloforge.schema import Message
+from haloforge.schema.sample import NOT_SAMPLED
 from haloforge.tasks import chat
 
 if TYPE_CHECKING:
@@ -67,13 +68,23 @@ class Trajectory:
     token_ids: list[int] = field(default_factory=list)
     logprobs: list[float] = field(default_factory=list)
     loss_mask: list[bool] = field(default_factory=list)
+    policy_versions: list[int] | None = None
 
-    def append(self, given: list[int], sampled: list[int], logprobs: list[float]) -> None:
+    def append(
+        self,
+        given: list[int],
+        sampled: list[int],
+        logprobs: list[float],
+        versions: list[int] | None = None,
+    ) -> None:
         if not self.prompt_ids:
             self.prompt_ids, given = given, []
         self.token_ids += [*given, *sampled]
         self.logprobs += [math.nan] * len(given) + logprobs
         self.loss_mask += [False] * len(given) + [True] * len(sampled)
+        if versions is not None:
+            self.policy_versions = self.policy_versions or []
+            self.policy_versions += [NOT_SAMPLED] * len(given) + versions
 
     def fields(self, keeps_tokens: bool) -> dict[str, Any]:
         total = sum(each for each in self.logprobs if not math.isnan(each))

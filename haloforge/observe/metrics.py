@@ -73,6 +73,9 @@ METRICS = {
     ),
     "haloforge_selected": _held("Samples that were kept, and that each rule dropped", ("rule",)),
     "haloforge_health": _held("Indicators of a collapse in the cycle's samples", ("sign",)),
+    "haloforge_rollouts": _held(
+        "Age of a cycle's tokens, and the engines' load and cache hit rate", ("measure",)
+    ),
 }
 """By name, without the prefix `ray_`."""
 

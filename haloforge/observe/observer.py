@@ -189,6 +189,14 @@ class Observer:
             part = f"{self._stage} {self._cycle}" if self._cycle else self._stage
             self._trackers.step(part, values, step.step)
 
+    def sampled(self, figures: Mapping[str, float]) -> None:
+        """A cycle has its samples. `figures` are about their age and the engines' load."""
+        if self._run is None or not figures:
+            return
+        with self._harmless("metrics are not set"):
+            self._metrics.set_all("haloforge_rollouts", "measure", figures)
+        self._track("rollouts", {f"rollouts/{name}": value for name, value in figures.items()})
+
     def selected(self, summary: Mapping[str, Any], health: Mapping[str, float | None]) -> None:
         """A cycle's samples are selected; `health` are the signs of a collapse."""
         if self._run is None:

@@ -20,12 +20,14 @@ from haloforge.raft.opening import Opened
 from haloforge.raft.policies import Policies
 from haloforge.raft.reporting import describe_data, report_selection, selection_warnings
 from haloforge.raft.rounds import sizes
+from haloforge.raft.sampler import CycleSampler
 from haloforge.raft.select import Selection, choose_samples, select
 from haloforge.raft.statistics import keep_record, record_skipped
 from haloforge.raft.teaching import teacher_rows
 from haloforge.raft.training_set import TrainingSet
 from haloforge.rollout.pool import call
 from haloforge.runtime.optimizer_state import is_due
+from haloforge.runtime.sources.engine_load import EngineLoad
 from haloforge.runtime.sources.engines import left_of
 from haloforge.runtime.staying import make_room_for_trainers
 from haloforge.runtime.update import update_policy
@@ -50,15 +52,18 @@ class TrainingCycle:
     policies: Policies
     held_out: HeldOut
     began_at: float
+    sampler: CycleSampler | None = None
 
     def __post_init__(self) -> None:
+        self._source = self.sampler or CycleSampler(self.run, self.policies)
         self.folder = CycleFolder(self.run.output, self.number)
         self._clock = StageTimer(self.folder.samples / SECONDS, self._phase)
 
     def sample(self) -> None:
         """Samples completions for the cycle's problems, and judges them."""
-        sample = partial(self.run.sample, self._sampler, self.number, self._plan)
-        self._clock.time("sample_and_verify", sample)
+        sample = partial(self._source.sample, self._sampler, self.number)
+        self._plan = self._clock.time("sample_and_verify", sample)
+        self.run.session.observer.sampled(self._rollout_figures)
         self._note_first_token()
 
     def select(self) -> Selection:
@@ -73,7 +78,7 @@ class TrainingCycle:
             return
         make_room_for_trainers(self.run.session)
         self._ensure_optimizer_state()
-        with self.run.ahead(policy, self.number + 1):
+        with self._source.ahead(policy, self.number + 1):
             self._clock.time("train", partial(self._update, policy, selection))
 
     def evaluate(self) -> None:
@@ -84,7 +89,7 @@ class TrainingCycle:
 
     @cached_property
     def _sampler(self) -> Policy:
-        return self.policies.sampler(self.number)
+        return self._source.policy(self.number)
 
     @cached_property
     def _plan(self) -> Plan:
@@ -92,7 +97,11 @@ class TrainingCycle:
 
     @cached_property
     def _problems(self) -> Sequence[Problem]:
-        return self.run.epochs.candidates_of(self.number)
+        return self._source.problems(self.number)
+
+    @cached_property
+    def _rollout_figures(self) -> dict[str, float]:
+        return self._source.staleness(self.number) | EngineLoad.read(self.folder.samples).figures()
 
     @cached_property
     def _training(self) -> TrainSettings:
@@ -223,7 +232,7 @@ class TrainingCycle:
 
     def _asked(self, selection: Selection) -> list[Problem]:
         """The cycle's own problems, and those that refilled its batch."""
-        own = self.run.epochs.problems_of(self.number)
+        own = self._problems[: self.run.rules.problems_per_cycle]
         return [*own, *compress(self._problems[len(own) :], selection.judged[len(own) :])]
 
     def _optimizer_folders(self) -> tuple[Path | None, Path]:
@@ -246,6 +255,7 @@ class TrainingCycle:
             "rounds": sizes(self.folder.samples, num_problems, config),
             "budget_used_up": left_of(config.budget, self.folder.samples).used_up,
             "selection": selection.summary(),
+            "rollouts": self._rollout_figures,
             "warnings": selection_warnings(self.run, selection),
         }
 

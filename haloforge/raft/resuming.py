@@ -8,9 +8,11 @@ from haloforge.errors import HaloforgeError
 from haloforge.model.policy import Policy
 from haloforge.raft.held_out import HeldOut
 from haloforge.raft.opening import Opened
+from haloforge.raft.partial.rollouts import PartialSampler
 from haloforge.raft.phases import PHASES, TrainingCycle
 from haloforge.raft.policies import Policies
 from haloforge.raft.reporting import report_step
+from haloforge.raft.sampler import CycleSampler
 from haloforge.raft.statistics import Statistics
 from haloforge.raft.teaching import compare_teacher
 from haloforge.runtime.staying import staying_workers, warm_trainers
@@ -40,6 +42,7 @@ def running(run: Opened, start: Policy) -> Iterator["ActiveRun"]:
             session.report.briefly(run.schedule.is_short),
         ):
             yield active
+            active.sampler.close()
 
 
 class ActiveRun:
@@ -50,6 +53,8 @@ class ActiveRun:
         self.statistics = Statistics(run.output, run.schedule.statistics_every_s)
         self._run, self._report = run, run.session.report
         self._policies = Policies(RunFolder(run.output), start)
+        kind = PartialSampler if run.rules.max_staleness else CycleSampler
+        self.sampler = kind(run, self._policies)
         phases = PHASES if run.rules.eval_prompts is not None else PHASES[:-1]
         self._numbers = self._report.each("cycle", range(1, run.rules.cycles + 1), phases)
         self._began_at, self._last = time.time(), 0
@@ -70,6 +75,7 @@ class ActiveRun:
                 policies=self._policies,
                 held_out=self.held_out,
                 began_at=self._began_at,
+                sampler=self.sampler,
             )
             if was_done := cycle.folder.is_skipped or is_trained(cycle.folder.adapter):
                 self._report.reused()

@@ -31,7 +31,7 @@ from haloforge.verify.settings import VerifySettings
 Array = np.ndarray[Any, Any]
 Columns = dict[str, Array]
 _STORED = ["sample_id", "problem_id", "cycle", "index", "policy", "completion", "token_ids"]
-_STORED += ["parent", "logprobs", "prompt_ids", "messages", "loss_mask"]
+_STORED += ["parent", "logprobs", "prompt_ids", "messages", "loss_mask", "policy_versions"]
 
 
 @dataclass(frozen=True)

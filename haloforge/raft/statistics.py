@@ -108,6 +108,7 @@ def record(run: Path, cycle: int, score: Score | None) -> dict[str, Any]:
         "rounds": training.get("rounds"),
         "budget_used_up": training.get("budget_used_up", False),
         "selection": selection,
+        "rollouts": training.get("rollouts", {}),
         "generated_tokens": tokens,
         "tokens_per_second": _rate(tokens, worked + repairing),
         "programs_per_second": _rate(judged, worked),
@@ -159,6 +160,7 @@ def step_line(found: Mapping[str, Any], cycles: int) -> str:
     """A cycle's record in one line."""
     selection, training = found["selection"], found["training"]
     health = selection.get("health") or {}
+    rollouts = found.get("rollouts", {})
     figures = (
         ("reward", selection.get("training_reward"), ".3f"),
         ("pass rate", selection.get("pass_rate"), ".1%"),
@@ -168,6 +170,9 @@ def step_line(found: Mapping[str, Any], cycles: int) -> str:
         ("KL", training.get("kl"), ".2g"),
         ("clipped", training.get("clipped_fraction"), ".1%"),
         ("gradient norm", training.get("grad_norm"), ".3g"),
+        ("age", rollouts.get("mean_age"), ".2f"),
+        ("requests per engine", rollouts.get("requests_per_engine"), ".0f"),
+        ("cache hits", rollouts.get("cache_hit_rate"), ".0%"),
     )
     parts = [f"{name} {value:{form}}" for name, value, form in figures if value is not None]
     seconds = sum(value for name, value in found["seconds"].items() if name in _STAGES)

@@ -60,10 +60,11 @@ TRAINED_SCHEMA = pa.schema(
         ("prompt_ids", pa.list_(pa.int32())),
         ("messages", pa.string()),
         ("loss_mask", pa.list_(pa.bool_())),
+        ("policy_versions", pa.list_(pa.int32())),
     ]
 )
 _READ = ["problem_id", "completion", "weight", "token_ids", "logprobs", "answer", "feedback"]
-_READ += ["prompt_ids", "messages", "loss_mask"]
+_READ += ["prompt_ids", "messages", "loss_mask", "cycle", "policy_versions"]
 _GROUP_ROWS = 1024
 _HELD_GROUPS = 8
 _MOST_BUCKETS = 128
@@ -118,8 +119,8 @@ class TrainingSet(LazyRows[dict[str, Any]]):
             return True
 
     def row(self, index: int) -> dict[str, Any]:
-        """The fields of a typed row, with `batch`, `last_only` and `sampled` if they are set."""
-        unset = (("batch", None), ("last_only", False), ("sampled", None))
+        """The fields of a typed row, without the optional ones that are not set."""
+        unset = (("batch", None), ("last_only", False), ("sampled", None), ("num_stale", 0))
         return dict(field for field in vars(self._typed_row(index)).items() if field not in unset)
 
     def _typed_row(self, index: int) -> ConversationRow | SampledRow:
@@ -158,9 +159,15 @@ class TrainingSet(LazyRows[dict[str, Any]]):
             answer_start=start,
             end_of_turn=self._end_of_turn,
             sampled=row["loss_mask"],
+            num_stale=_num_stale(row["policy_versions"] or [], row["cycle"]),
             weight=weight,
             batch=batch,
         )
+
+
+def _num_stale(versions: list[int], cycle: int) -> int:
+    """The number of tokens before the first one of the policy that `cycle` trains."""
+    return next((at for at, version in enumerate(versions) if version == cycle - 1), len(versions))
 
 
 def with_all_columns(rows: pa.Table) -> pa.Table:

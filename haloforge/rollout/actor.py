@@ -2,12 +2,14 @@
 
 import asyncio
 import dataclasses
+import itertools
 import os
 import secrets
 import sys
 import time
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import AsyncIterator, Iterator, Sequence
+from contextlib import asynccontextmanager, contextmanager
+from functools import partial
 from typing import Any, NoReturn
 
 import ray
@@ -18,14 +20,16 @@ from haloforge.model.policy import Policy
 from haloforge.model.probe import PolicyCheck
 from haloforge.process import limit_spinning, rare_collections
 from haloforge.ray_internals import state
-from haloforge.rollout.engine import Engine, EngineSpec, Prompt, Turn, engine_kind
+from haloforge.rollout.engine import Completion, Engine, EngineSpec, Prompt, Turn, engine_kind
 from haloforge.rollout.merged import prepare
+from haloforge.rollout.partial import PartialRollout, PolicyGate
 from haloforge.rollout.settings import SKIP_CHECK, Sampling
 from haloforge.rollout.thinking import complete
 from haloforge.verify.extraction.blocks import REASONED
 
 _THROUGH_RESTARTS = -1  # Ray retries the call for as long as the actor is restarted
 _KEPT_COPIES = 4
+_INTERRUPT_AGAIN_S = 0.02
 _TRAINER_ENDS_S, _WAKE_AGAIN_S = 30.0, 0.5
 
 
@@ -33,7 +37,8 @@ class EngineActor:
     """Owns one engine for a whole run and loads each new policy in place.
 
     Each request names its policy. If another one is loaded, requests in flight finish first while
-    later ones wait, so that a completion always comes from its policy.
+    later ones wait, so that a completion always comes from its policy. A request that names none is
+    a partial rollout: it runs between `resume` and the next pause, sleep or change of policy.
     """
 
     def __init__(self, spec: EngineSpec) -> None:
@@ -47,6 +52,9 @@ class EngineActor:
         self._turn = asyncio.Lock()  # held during a swap, so that requests start in order
         self._drained = asyncio.Event()
         self._drained.set()
+        self._gate = PolicyGate()
+        self._tickets = itertools.count()
+        self._partial_in_flight = 0
         self._asleep = False
         self._started: dict[str, Any] = {}
         self._swap_seconds = 0.0
@@ -77,13 +85,16 @@ class EngineActor:
             await engine.try_out()
         return self._started
 
-    async def generate(self, prompt: Prompt, sampling: Sampling, policy: Policy) -> dict[str, Any]:
+    async def generate(
+        self, prompt: Prompt, sampling: Sampling, policy: Policy | None
+    ) -> dict[str, Any]:
         """A completion by `policy`, as a row with the policy's digest."""
+        if policy is None:
+            return await self._generate_partial(prompt, sampling)
         engine = self._running()
         async with self._turn:
             await self._take(policy)
             self._count(1)
-            self._drained.clear()
         on_first_token = self._note_first_token if self._first_request else None
         self._first_request = False
         try:
@@ -95,23 +106,58 @@ class EngineActor:
             self._finished += 1
         finally:
             self._count(-1)
-            if not self._in_flight:
-                self._drained.set()
-        # Without the tag a draft in thoughts that were cut off would count as the answer.
-        cut_off = completion.finish_reason == "length" and not REASONED.search(completion.text)
-        return {
-            "completion": (prompt.reasoning if cut_off else "") + completion.text,
-            "num_tokens": completion.num_tokens,
-            "finish_reason": completion.finish_reason,
-            "logprob_sum": completion.logprob_sum,
-            "policy": policy.digest,
-            "token_ids": completion.token_ids if sampling.logprobs else None,
-            "logprobs": completion.logprobs,
-        }
+        return _row(prompt, sampling, completion, policy.digest)
 
-    async def reply(self, turn: Turn, sampling: Sampling, policy: Policy) -> dict[str, Any]:
+    async def _generate_partial(self, prompt: Prompt, sampling: Sampling) -> dict[str, Any]:
+        """The row has the digest of the last policy, and the version of each token's."""
+        ticket = next(self._tickets)
+        await self._gate.wait(ticket)  # a restarted engine must not start beside a trainer
+        rollout = PartialRollout(self._running(), partial(self._partial_turn, ticket))
+        with _exit_if_dead(rollout.engine):
+            completion = await complete(rollout, prompt, sampling, self._spec.stop_token_ids)
+        self._finished += 1
+        row = _row(prompt, sampling, completion, self._policy)
+        return row | {"policy_versions": rollout.versions_of(completion)}
+
+    @asynccontextmanager
+    async def _partial_turn(self, ticket: int) -> AsyncIterator[int]:
+        version = await self._gate.wait(ticket)
+        self._count(1)
+        self._partial_in_flight += 1
+        try:
+            yield version
+        finally:
+            self._partial_in_flight -= 1
+            self._count(-1)
+
+    @ray.method(max_task_retries=_THROUGH_RESTARTS)
+    async def resume(self, policy: Policy, version: int) -> None:
+        """Lets partial rollouts continue under `policy`, which has this version."""
+        await self.set_policy(policy)
+        self._gate.open(version)
+
+    @ray.method(max_task_retries=_THROUGH_RESTARTS)
+    async def pause(self) -> None:
+        """Interrupts partial rollouts until `resume`."""
+        async with self._turn:
+            await self._drain()
+
+    async def _drain(self) -> None:
+        """Interrupts partial rollouts, and lets other requests finish."""
+        self._gate.close()
+        # An interruption misses a request that is still on its way into the engine.
+        while self._partial_in_flight:
+            if self._partial_in_flight == self._in_flight:
+                with _exit_if_dead(self._running()):
+                    await self._running().interrupt()
+            await asyncio.sleep(_INTERRUPT_AGAIN_S)
+        await self._drained.wait()
+
+    async def reply(self, turn: Turn, sampling: Sampling, policy: Policy | None) -> dict[str, Any]:
         """The next reply of an episode, as from `generate`, with the tokens of the turn's texts in
         `added_ids`. If those fill the context, there is no `completion`."""
+        if policy is None:
+            await self._gate.wait(next(self._tickets))
         added = [token for text in turn.texts for token in self._running().encode(text)]
         prompt = turn.prompt._replace(token_ids=[*turn.prompt.token_ids, *added])
         room = self._spec.settings.max_model_len - len(prompt.token_ids)
@@ -130,6 +176,10 @@ class EngineActor:
         self._request_s += self._in_flight * (now - self._counted_at)
         self._counted_at = now
         self._in_flight += change
+        if self._in_flight:
+            self._drained.clear()
+        else:
+            self._drained.set()
 
     @ray.method(max_task_retries=_THROUGH_RESTARTS)
     async def set_policy(self, policy: Policy) -> float:
@@ -145,7 +195,7 @@ class EngineActor:
             if policy.digest != self._checked:  # a trained model that the engine started with
                 await self._check_policy(await asyncio.to_thread(on_this_node, policy))
             return 0.0
-        await self._drained.wait()
+        await self._drain()
         engine = self._running()
         began = time.monotonic()
         self._policy = ""  # after a failed swap the weights are of no policy
@@ -190,13 +240,15 @@ class EngineActor:
             "capacity": self._started.get("max_num_seqs", 0),
             "pid": os.getpid(),
             "check": self._check,
+            "prompt_tokens": self._engine.prompt_tokens if self._engine else 0,
+            "cached_tokens": self._engine.cached_tokens if self._engine else 0,
         }
 
     @ray.method(max_task_retries=_THROUGH_RESTARTS)
     async def sleep(self) -> None:
         """Drains, then frees the GPU's memory until the next request or policy."""
         async with self._turn:
-            await self._drained.wait()
+            await self._drain()
             if self._engine is not None and not self._asleep:
                 with _exit_if_dead(self._engine):
                     await self._engine.sleep()
@@ -253,8 +305,26 @@ class EngineActor:
             raise
         prepare()
         self._policy = spec.base.digest
-        self._started = {"kind": kind, "max_num_seqs": self._engine.max_num_seqs}
+        self._started = {
+            "kind": kind,
+            "max_num_seqs": self._engine.max_num_seqs,
+            "cache_tokens": self._engine.cache_tokens,
+        }
         return self._engine
+
+
+def _row(prompt: Prompt, sampling: Sampling, completion: Completion, policy: str) -> dict[str, Any]:
+    # Without the tag a draft in thoughts that were cut off would count as the answer.
+    cut_off = completion.finish_reason == "length" and not REASONED.search(completion.text)
+    return {
+        "completion": (prompt.reasoning if cut_off else "") + completion.text,
+        "num_tokens": completion.num_tokens,
+        "finish_reason": completion.finish_reason,
+        "logprob_sum": completion.logprob_sum,
+        "policy": policy,
+        "token_ids": completion.token_ids if sampling.logprobs else None,
+        "logprobs": completion.logprobs,
+    }
 
 
 def _build(kind: str, spec: EngineSpec) -> Engine:
@@ -264,6 +334,8 @@ def _build(kind: str, spec: EngineSpec) -> Engine:
         return VllmEngine(spec)
     if spec.settings.tensor_parallel > 1:
         raise ResourceError("rollout.tensor_parallel needs vLLM: transformers uses one GPU")
+    if spec.settings.engine_kwargs:
+        raise ResourceError("rollout.engine_kwargs needs vLLM, but the engine is transformers")
     from haloforge.rollout.transformers_engine import TransformersEngine
 
     return TransformersEngine(spec)

@@ -46,13 +46,13 @@ class Dispatch(Generic[Row]):
 
     An engine that died gets no requests until its `ready` returns. Of equally busy engines the
     first one from `engines[first]` on gets a request, so that concurrent dispatches start with
-    different engines.
+    different engines. Without a `policy`, requests are partial rollouts.
     """
 
     def __init__(
         self,
         engines: Sequence[ActorHandle],
-        policy: Policy,
+        policy: Policy | None,
         sampling: Sampling,
         restart_timeout_s: float,
         prompt_of: Callable[[Row], Prompt],
@@ -93,30 +93,50 @@ class Dispatch(Generic[Row]):
                     waiting.clear()
                     if not self._sent:
                         return
-            while waiting and self._up and len(self._sent) < most:
-                self._send(waiting.popleft())
-            answered = []
-            for reference in self._wait(patience_s):
-                if reference in self._restarting:
-                    self._restarted(self._restarting.pop(reference), reference)
-                    continue
-                engine, row = self._sent.pop(reference)
-                self._in_flight[engine] -= 1
-                try:
-                    answer = ray.get(reference)
-                except (*ENGINE_DIED, ObjectLostError):  # the latter if the answer's node died
-                    waiting.appendleft(row)
-                    if engine in self._up:
-                        self._up.remove(engine)
-                        self._none_up_since = time.monotonic()
-                        self._restarting[self._engines[engine].ready.remote()] = engine
-                else:
-                    answered.append((row, answer))
-                    answers, tokens = answers + 1, tokens + answer["num_tokens"]
-                    if budget is not None:
-                        budget.tokens -= answer["num_tokens"]
+            answered = self.advance(waiting, most, patience_s)
+            for _, answer in answered:
+                answers, tokens = answers + 1, tokens + answer["num_tokens"]
+                if budget is not None:
+                    budget.tokens -= answer["num_tokens"]
             if answered or patience_s is not None:
                 yield answered
+
+    @property
+    def num_in_flight(self) -> int:
+        return len(self._sent)
+
+    def advance(
+        self, waiting: deque[Row], window: float, patience_s: float | None
+    ) -> list[tuple[Row, dict[str, Any]]]:
+        """One round of `answers`. It takes rows from `waiting`, and puts those back whose engine
+        has died."""
+        while waiting and self._up and len(self._sent) < window:
+            self._send(waiting.popleft())
+        answered = []
+        for reference in self._wait(patience_s):
+            if reference in self._restarting:
+                self._restarted(self._restarting.pop(reference), reference)
+                continue
+            engine, row = self._sent.pop(reference)
+            self._in_flight[engine] -= 1
+            try:
+                answered.append((row, ray.get(reference)))
+            except (*ENGINE_DIED, ObjectLostError):  # the latter if the answer's node died
+                waiting.appendleft(row)
+                if engine in self._up:
+                    self._up.remove(engine)
+                    self._none_up_since = time.monotonic()
+                    # For partial rollouts only `resume` starts an engine, as a trainer may have
+                    # its GPU now.
+                    actor = self._engines[engine]
+                    probe = actor.facts if self._policy is None else actor.ready
+                    self._restarting[probe.remote()] = engine
+        return answered
+
+    def cancel(self) -> None:
+        """Drops the requests in flight."""
+        for reference in self._sent:
+            ray.cancel(reference)
 
     def _send(self, row: Row) -> None:
         prompt = self._prompt_of(row)

@@ -19,6 +19,9 @@ from haloforge.verify.extraction.blocks import OPENS_REASONING, REASONED
 ENGINE_DIED = (RayActorError, OutOfMemoryError, ActorUnschedulableError)
 """Ray's errors for a call to an engine that died, or cannot be placed again."""
 NOT_ON_CPU = "vLLM cannot run this model on this CPU"
+INTERRUPTED = "abort"
+"""vLLM's finish reason for a request that was interrupted."""
+DECODED_BEFORE = 8  # tokens
 FENCE = "```"
 # A closing fence on a line of its own. A fence that opens a block without a language looks the
 # same; see `block_is_open`.
@@ -117,6 +120,11 @@ class Engine(Protocol):
     """If set, `take` must follow every `wake`."""
     keeps_marks: bool = False
     """Whether completions keep their special tokens (see `reasons_in_marks`)."""
+    cache_tokens: int | None = None
+    """The size of its KV cache, if it keeps one between requests."""
+    prompt_tokens: int = 0
+    cached_tokens: int = 0
+    """How many of the `prompt_tokens` of all requests were found in that cache."""
 
     @property
     def dead(self) -> bool:
@@ -134,6 +142,16 @@ class Engine(Protocol):
     def decode(self, token_ids: list[int]) -> str:
         """The text of tokens, without special ones unless the model reasons in them."""
         return str(self.tokenizer.decode(token_ids, skip_special_tokens=not self.keeps_marks))
+
+    def decode_after(self, before: list[int], tokens: list[int]) -> str:
+        """The text of `tokens` after `before`; alone, some tokenizers drop a leading space."""
+        before = before[-DECODED_BEFORE:]
+        return self.decode(before + tokens).removeprefix(self.decode(before))
+
+    async def interrupt(self) -> None:
+        """Asks the requests in flight to return their tokens so far, as INTERRUPTED. An engine that
+        cannot do that lets them finish."""
+        return
 
     async def score(self, token_ids: list[int]) -> list[float]:
         """The loaded policy's log-probability of each token but the first."""
@@ -192,6 +210,17 @@ def end_of_block(text: str, reasoning: str = "") -> int | None:
             return end
         end -= 1  # the newline may begin the next fence line
     return None
+
+
+def end_of_completion(prompt: Prompt, text: str, sampling: Sampling) -> tuple[int, int] | None:
+    """Where a stop string or closing fence ends the answer `text`, and the length up to the end of
+    that string; None where there is none."""
+    if prompt.stop is not None:
+        ends = [(end, end + len(stop)) for stop in prompt.stop if (end := text.find(stop)) >= 0]
+        return min(ends, default=None)
+    start = prompt.answer_start
+    fence = end_of_block(start + text, prompt.reasoning) if sampling.stop_at_fence else None
+    return None if fence is None else (fence - len(start), fence - len(start))
 
 
 def computed_dtype(asked: str, on_cpu: bool, upcast: bool = True) -> str:

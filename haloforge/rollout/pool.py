@@ -4,6 +4,7 @@ import time
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from math import inf
 from typing import Any
 
 import ray
@@ -18,6 +19,7 @@ from haloforge.model.probe import PolicyCheck
 from haloforge.placement import Placement
 from haloforge.ray_internals import actor_id, state
 from haloforge.rollout.actor import EngineActor
+from haloforge.rollout.admission import CacheCapacity
 from haloforge.rollout.engine import ENGINE_DIED, EngineSpec
 from haloforge.rollout.settings import RolloutSettings
 
@@ -43,6 +45,8 @@ class EnginePool:
         self.engines = list(engines)
         self.policy = policy
         self.max_num_seqs = min(fact["max_num_seqs"] for fact in facts)
+        cache_tokens = min(fact.get("cache_tokens") or inf for fact in facts)
+        self.cache = CacheCapacity(cache_tokens, settings.max_model_len)
         self.start_timeout_s = settings.start_timeout_s
         self.kind: str = facts[0]["kind"]
         self.start_seconds = seconds
@@ -113,6 +117,17 @@ class EnginePool:
         as `set_policy` does."""
         calls = [(engine, engine.sleep.remote()) for engine in self.engines]
         self._results(calls, "the engines did not fall asleep")
+
+    def resume(self, version: int) -> None:
+        """Lets partial rollouts continue under `policy`. Handles lost engines as `set_policy`
+        does."""
+        calls = [(engine, engine.resume.remote(self.policy, version)) for engine in self.engines]
+        self._results(calls, f"the engines could not continue with {self.policy.name}")
+
+    def pause(self) -> None:
+        """Interrupts partial rollouts. Handles lost engines as `set_policy` does."""
+        calls = [(engine, engine.pause.remote()) for engine in self.engines]
+        self._results(calls, "the engines did not pause")
 
     def _results(self, calls: Sequence[tuple[ActorHandle, Any]], failure: str) -> list[Any]:
         deadline = time.monotonic() + self.start_timeout_s

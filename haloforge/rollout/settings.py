@@ -1,15 +1,31 @@
 """Settings of generation: the engines, and how they sample."""
 
-from typing import Literal
+from typing import Any, Literal
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, ConfigDict, Field, field_validator
 
+from haloforge.errors import InputError
 from haloforge.rollout.custom import find_environment
 from haloforge.schema import Section
 
 MAX_NUM_SEQS = 64
 """Answers at once where nothing is set, but for vLLM on a GPU, which knows better."""
 SKIP_CHECK = "rollout.check_policy=false"
+_DECIDED_BY = {
+    "model": "model",
+    "tokenizer": "model",
+    "dtype": "rollout.dtype",
+    "max_model_len": "rollout.max_model_len",
+    "max_num_seqs": "rollout.max_num_seqs",
+    "tensor_parallel_size": "rollout.tensor_parallel",
+    "data_parallel_size": "rollout.engines",
+    "kv_cache_memory_bytes": "rollout.kv_cache_gb",
+    "enable_lora": "rollout.policy_swap",
+    "enable_sleep_mode": "rollout.placement",
+    "seed": "rollout.seeded",
+    "logprobs_mode": "",
+    "worker_extension_cls": "",
+}
 
 
 class RolloutSettings(Section):
@@ -85,6 +101,18 @@ class RolloutSettings(Section):
     """Space in MB that an episode's commands may fill, in addition to the project."""
     episodes_per_verifier: int = Field(16, ge=1, le=128)
     """Maximum number of episodes that a verifier runs at a time. Each has its own workspace."""
+    engine_kwargs: dict[str, Any] = {}
+    """Further arguments for vLLM's `AsyncEngineArgs`, such as `{kv_offloading_size: 64}`. They
+    replace haloforge's defaults. Arguments that another setting decides are refused."""
+
+    @field_validator("engine_kwargs")
+    @classmethod
+    def _check_engine_kwargs(cls, arguments: dict[str, Any]) -> dict[str, Any]:
+        for name, setting in _DECIDED_BY.items():
+            if name in arguments:
+                advice = f"set {setting} instead" if setting else "sampling depends on its value"
+                raise InputError(f"rollout.engine_kwargs: '{name}' cannot be given; {advice}")
+        return arguments
 
 
 class EpisodeConfig(BaseModel):

@@ -10,6 +10,7 @@ from collections.abc import Callable, Collection
 from dataclasses import replace
 
 from haloforge.rollout.engine import OPENED, Completion, Engine, Prompt
+from haloforge.rollout.partial import PartialRollout
 from haloforge.rollout.settings import Sampling
 from haloforge.verify.extraction.blocks import REASONED, closing_tag
 
@@ -17,7 +18,7 @@ _FIRST_TOKENS = 16  # which show whether the model opens its reasoning
 
 
 async def complete(
-    engine: Engine,
+    engine: Engine | PartialRollout,
     prompt: Prompt,
     sampling: Sampling,
     stop_token_ids: Collection[int],

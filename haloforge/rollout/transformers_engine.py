@@ -16,18 +16,17 @@ from haloforge.model.layout import ADAPTER
 from haloforge.model.policy import Policy
 from haloforge.model.scoring import score_tokens
 from haloforge.rollout.engine import (
+    INTERRUPTED,
     Completion,
     Engine,
     EngineSpec,
     Prompt,
     computed_dtype,
-    end_of_block,
+    end_of_completion,
     reasons_in_marks,
 )
 from haloforge.rollout.merged import weights_of
 from haloforge.rollout.settings import MAX_NUM_SEQS, Sampling
-
-DECODED_BEFORE = 8  # tokens
 
 
 @dataclass
@@ -60,6 +59,7 @@ class TransformersEngine(Engine):
         self.tokenizer = spec.base.tokenizer()
         self.keeps_marks = reasons_in_marks(self.tokenizer)
         self._adapter_form: object = None
+        self._is_interrupted = False
         self._waiting: list[_Request] = []
         self._worker: asyncio.Task[None] | None = None
 
@@ -85,6 +85,12 @@ class TransformersEngine(Engine):
             self._worker = asyncio.create_task(self._work())
         return await done
 
+    async def interrupt(self) -> None:
+        self._is_interrupted = True
+        for request in self._waiting:
+            request.done.set_result(Completion(request.prompt.answer_start, [], INTERRUPTED, []))
+        self._waiting = []
+
     async def _work(self) -> None:
         await asyncio.sleep(0.05)  # to collect a batch
         while self._waiting:
@@ -92,6 +98,7 @@ class TransformersEngine(Engine):
             batch = [r for r in self._waiting if r.sampling == sampling]
             batch = batch[: self.max_num_seqs]
             self._waiting = [r for r in self._waiting if r not in batch]
+            self._is_interrupted = False
             try:
                 completions = await asyncio.to_thread(self._complete, batch, sampling)
             except Exception as error:  # goes to each caller
@@ -161,8 +168,9 @@ class TransformersEngine(Engine):
         return {"past_key_values": cache, "use_cache": True}
 
     def _calls(self, batch: list[_Request], logprobs: list[Any]) -> Callable[..., Any]:
-        """A stopping criterion that never stops, but calls each `on_first_token` once. Where scores
-        are kept it adds each step's `logprobs`, and frees the scores: all take gigabytes."""
+        """A stopping criterion that stops at an interruption, and calls each `on_first_token` once.
+        Where scores are kept it adds each step's `logprobs`, and frees the scores: all take
+        gigabytes."""
         calls = [r.on_first_token for r in batch if r.on_first_token is not None]
 
         def criterion(input_ids: Any, scores: Any, **_: Any) -> Any:  # [batch, length so far]
@@ -171,7 +179,9 @@ class TransformersEngine(Engine):
             if scores:  # of each step: [batch, vocabulary]
                 logprobs.append(scores[-1].log_softmax(-1).gather(-1, input_ids[:, -1:]))
                 scores[-1].set_()  # frees its memory
-            return self._torch.zeros(len(input_ids), dtype=bool, device=input_ids.device)
+            return self._torch.full(
+                (len(input_ids),), self._is_interrupted, device=input_ids.device
+            )
 
         return criterion
 
@@ -182,24 +192,22 @@ class TransformersEngine(Engine):
         length = next((i for i, token in enumerate(tokens) if token in stops), len(tokens))
         number = min(length + 1, len(tokens))  # with the stop token
         stopped = length < len(tokens)
-        text = self._decode(prompt.token_ids, tokens[:length])
-        if (end := _end(prompt, text, sampling)) is not None:
+        text = self.decode_after(prompt.token_ids, tokens[:length])
+        if (end := end_of_completion(prompt, text, sampling)) is not None:
             kept, read = end
             number = bisect_left(
-                range(length), read, key=lambda n: len(self._decode(prompt.token_ids, tokens[:n]))
+                range(length),
+                read,
+                key=lambda n: len(self.decode_after(prompt.token_ids, tokens[:n])),
             )
             text, stopped = text[:kept], True
+        limit = "length" if len(tokens) >= sampling.max_tokens else INTERRUPTED
         return Completion(
             prompt.answer_start + text,
             tokens[:number],
-            "stop" if stopped else "length",
+            "stop" if stopped else limit,
             logprobs and logprobs[:number],
         )
-
-    def _decode(self, before: list[int], tokens: list[int]) -> str:
-        """The text of `tokens` after `before`; alone, some tokenizers drop a leading space."""
-        before = before[-DECODED_BEFORE:]
-        return self.decode(before + tokens).removeprefix(self.decode(before))
 
     async def score(self, token_ids: list[int]) -> list[float]:
         return await asyncio.to_thread(score_tokens, self._model, token_ids)
@@ -247,14 +255,3 @@ def _form_of(adapter: Path) -> object:
         return None
     with safe_open(adapter / ADAPTER, "pt") as tensors:
         return (adapter / "adapter_config.json").read_bytes(), sorted(tensors.keys())
-
-
-def _end(prompt: Prompt, text: str, sampling: Sampling) -> tuple[int, int] | None:
-    """Where a stop string or closing fence ends the answer `text`, and the length up to the end of
-    that string; None where there is none."""
-    if prompt.stop is not None:
-        ends = [(end, end + len(stop)) for stop in prompt.stop if (end := text.find(stop)) >= 0]
-        return min(ends, default=None)
-    start = prompt.answer_start
-    fence = end_of_block(start + text, prompt.reasoning) if sampling.stop_at_fence else None
-    return None if fence is None else (fence - len(start), fence - len(start))

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 from uuid import uuid4
 
-from haloforge.errors import InfraError, ResourceError, first_line
+from haloforge.errors import InfraError, InputError, ResourceError, first_line
 from haloforge.model.architecture import config_in, text_values
 from haloforge.model.layout import as_stored, tensor_files
 from haloforge.model.policy import Policy
@@ -67,11 +67,15 @@ class VllmEngine(Engine):
 
         if on_cpu:
             _register_architecture(spec.base.path)
-        arguments = AsyncEngineArgs(
-            **given,
-            tokenizer=str(tokenizer_folder(spec.base.path, spec.base.digest)),
-            logprobs_mode="processed_logprobs",
-        )
+        tokenizer = str(tokenizer_folder(spec.base.path, spec.base.digest))
+        try:
+            arguments = AsyncEngineArgs(
+                **given, tokenizer=tokenizer, logprobs_mode="processed_logprobs"
+            )
+        except (TypeError, ValueError) as error:
+            if not spec.settings.engine_kwargs:
+                raise
+            raise InputError(f"rollout.engine_kwargs: {first_line(error)}") from error
         try:
             # As in vLLM's offline class: larger steps, since latency does not matter.
             with _only_on(spec.cores if on_cpu else ()):
@@ -92,6 +96,7 @@ class VllmEngine(Engine):
                 "logs)"
             ) from error
         self.max_num_seqs = self._llm.vllm_config.scheduler_config.max_num_seqs
+        self.cache_tokens = self._llm.vllm_config.cache_config.kv_cache_size_tokens
         self.tokenizer = spec.base.tokenizer()
         self.keeps_marks = reasons_in_marks(self.tokenizer)
         self._on_cpu = on_cpu
@@ -132,7 +137,7 @@ class VllmEngine(Engine):
                 text = text.removesuffix(self.decode(list(output.token_ids[-1:])))
             tokens += output.token_ids
             if logprobs is not None:
-                by_position = zip(output.token_ids, output.logprobs, strict=True)
+                by_position = zip(output.token_ids, output.logprobs or (), strict=True)
                 logprobs += [by_token[token].logprob for token, by_token in by_position]
             at_fence = prompt.stop is None and output.stop_reason == FENCE_LINE
             unfinished = at_fence and block_is_open(text, prompt.reasoning)
@@ -183,7 +188,15 @@ class VllmEngine(Engine):
                 on_first_token = None
         if output is None:
             raise InfraError("vLLM ended a request without an answer")
+        if output.outputs[0].token_ids:
+            self.prompt_tokens += len(prompt_ids)
+            self.cached_tokens += output.num_cached_tokens or 0
         return output.outputs[0]
+
+    async def interrupt(self) -> None:
+        # Unlike `abort`, this returns only when the engine has freed the requests' blocks.
+        await self._llm.pause_generation(mode="abort", clear_cache=False)
+        await self._llm.resume_generation()
 
     async def score(self, token_ids: list[int]) -> list[float]:
         return await prompt_logprobs(self._llm, token_ids, self._adapter)
@@ -373,7 +386,7 @@ def engine_arguments(spec: EngineSpec, on_cpu: bool) -> dict[str, Any]:
     if config.get("num_kv_shared_layers"):
         # vLLM demands a norm for the keys of layers that have none, and transformers saves none.
         arguments["model_loader_extra_config"] = {"enable_weights_track": False}
-    return arguments
+    return arguments | settings.engine_kwargs
 
 
 def lora_capacity(rank: int) -> int:

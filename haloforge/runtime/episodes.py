@@ -1,9 +1,10 @@
 """Spreads episodes over verifiers and engines. Each advances by itself, and is committed whole."""
 
 from abc import ABC, abstractmethod
-from collections import Counter, deque
+from collections import deque
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from threading import Event
 from typing import Any
 
@@ -16,6 +17,7 @@ from haloforge.episodes.episode import EpisodeSetup
 from haloforge.episodes.playing import EpisodeResult, play_and_judge
 from haloforge.episodes.tokens import Frame, Template
 from haloforge.errors import InfraError, InputError
+from haloforge.rollout.admission import EpisodeAdmission
 from haloforge.rollout.budget import Budget
 from haloforge.rollout.custom import find_environment
 from haloforge.rollout.pool import EnginePool
@@ -25,6 +27,7 @@ from haloforge.runtime.committing import Committer, SampleStore
 from haloforge.runtime.judging import counted
 from haloforge.runtime.session import Session
 from haloforge.runtime.verifiers import RayVerifiers
+from haloforge.schema import Problem
 from haloforge.schema.sample import EndReason
 from haloforge.verify.workers.pool import VerifierDispatch
 from haloforge.verify.workers.problems import SharedProblems
@@ -55,7 +58,7 @@ class EpisodeScheduler(ABC):
     def _may_begin(self, num_running: int) -> bool:
         """Whether the model can take another episode. If none is running, false ends the pass."""
 
-    def _job(self, number: int, setup: EpisodeSetup) -> EpisodeJob:
+    def _job(self, number: int) -> EpisodeJob:
         return EpisodeJob(self.requests.sample(number))
 
     def commit(self, committer: Committer) -> Iterator[None]:
@@ -77,8 +80,7 @@ class EpisodeScheduler(ABC):
                 yield
 
     def _results(self, actors: list[ActorHandle]) -> Iterator[EpisodeResult]:
-        agent = self._agent()
-        shared_agent = ray.put(agent)
+        shared_agent = ray.put(self._agent())
         numbers = self.done.left(len(self.requests))
         problems = ray.put(SharedProblems(self.store.needed(self.requests.problems(numbers))))
 
@@ -92,10 +94,42 @@ class EpisodeScheduler(ABC):
         capacity = per_verifier * len(actors)
         while True:
             while waiting and dispatch.num_jobs < capacity and self._may_begin(dispatch.num_jobs):
-                dispatch.waiting.append(self._job(waiting.popleft(), agent.setup))
+                dispatch.waiting.append(self._job(waiting.popleft()))
             if not dispatch.num_jobs:
                 return
             yield from filter(None, dispatch.advance())
+
+
+class EngineEpisodes:
+    """Prepares episodes for the engines of `pool`. Raises InputError if the model's chat template
+    allows no second turn."""
+
+    def __init__(
+        self, session: Session, pool: EnginePool, sampling: Sampling, is_partial: bool = False
+    ) -> None:
+        policy = pool.policy
+        self._tokenizer = session.tokenizer(policy.base)
+        try:
+            template = Template.of(self._tokenizer)
+        except ValueError as error:
+            raise InputError(
+                f"rollout.max_turns: {policy.name} takes no second turn: {error}"
+            ) from None
+        self.admission = EpisodeAdmission(pool.cache, len(pool.engines))
+        self.agent = EngineAgent(
+            engines=pool.engines,
+            policy=policy,
+            sampling=sampling,
+            template=template,
+            restart_timeout_s=pool.start_timeout_s,
+            setup=episode_setup(session, sampling, policy.system_prompt(session.settings.system)),
+            is_partial=is_partial,
+        )
+
+    def job(self, sample: dict[str, Any], problem: Problem, seed: str | None) -> EpisodeJob:
+        """Admits an episode, which must be released when it has ended."""
+        opening = Frame.of_prompt(self._tokenizer, self.agent.setup.opening(problem))
+        return EpisodeJob(sample, opening, self.admission.admit(problem.problem_id), seed)
 
 
 @dataclass
@@ -105,51 +139,24 @@ class EpisodePass(EpisodeScheduler):
     pool: EnginePool
     sampling: Sampling
     budget: Budget
-    _load: Counter[int] = field(default_factory=Counter)
-    """The number of episodes on each engine."""
-    _last_job: EpisodeJob | None = None
 
-    def _may_begin(self, num_running: int) -> bool:
-        return not self.budget.used_up
-
-    def _results(self, actors: list[ActorHandle]) -> Iterator[EpisodeResult]:
-        self._load.clear()
-        for result in super()._results(actors):
-            self._load[result.engine] -= 1
-            self.budget.tokens -= result.sample["num_tokens"]
-            yield result
-
-    def _job(self, number: int, setup: EpisodeSetup) -> EpisodeJob:
-        """The episodes of a problem share an engine, which then computes their prompt once."""
-        job = super()._job(number, setup)
-        job.seed = self.requests.seeded_prompt(number).seed
-        problem_id = job.sample["problem_id"]
-        if self._last_job and self._last_job.sample["problem_id"] == problem_id:
-            job.opening = self._last_job.opening
-            job.engine = self._last_job.engine
-        else:
-            tokenizer = self.store.session.tokenizer(self.pool.policy.base)
-            job.opening = Frame.of_prompt(tokenizer, setup.opening(self.store.problems[problem_id]))
-            job.engine = min(range(len(self.pool.engines)), key=self._load.__getitem__)
-        self._load[job.engine] += 1
-        self._last_job = job
-        return job
+    @cached_property
+    def _episodes(self) -> EngineEpisodes:
+        return EngineEpisodes(self.store.session, self.pool, self.sampling)
 
     def _agent(self) -> EngineAgent:
-        session, policy = self.store.session, self.pool.policy
-        try:
-            template = Template.of(session.tokenizer(policy.base))
-        except ValueError as error:
-            raise InputError(
-                f"rollout.max_turns: {policy.name} takes no second turn: {error}"
-            ) from None
-        return EngineAgent(
-            engines=self.pool.engines,
-            policy=policy,
-            sampling=self.sampling,
-            template=template,
-            restart_timeout_s=self.pool.start_timeout_s,
-            setup=episode_setup(
-                session, self.sampling, policy.system_prompt(session.settings.system)
-            ),
-        )
+        return self._episodes.agent
+
+    def _may_begin(self, num_running: int) -> bool:
+        return self._episodes.admission.has_room and not self.budget.used_up
+
+    def _job(self, number: int) -> EpisodeJob:
+        sample = self.requests.sample(number)
+        problem = self.store.problems[sample["problem_id"]]
+        return self._episodes.job(sample, problem, self.requests.seeded_prompt(number).seed)
+
+    def _results(self, actors: list[ActorHandle]) -> Iterator[EpisodeResult]:
+        for result in super()._results(actors):
+            self._episodes.admission.release(result.engine, result.context_tokens)
+            self.budget.tokens -= result.sample["num_tokens"]
+            yield result

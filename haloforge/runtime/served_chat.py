@@ -38,6 +38,7 @@ class ServedChatModel:
     sample_id: str
     num_turns: int = 0
     num_tokens: int = 0
+    context_tokens: int = 0
 
     def reply(self, messages: list[Message]) -> ChatReply | None:
         request = ChatRequest(
@@ -54,6 +55,7 @@ class ServedChatModel:
         if answer.finish == OVERFLOW:
             return None
         self.num_turns += 1
+        self.context_tokens = answer.tokens
         self.num_tokens += answer.output_tokens
         return ChatReply(answer.text, EndReason.MAX_TOKENS if answer.finish == CUT_OFF else None)
 

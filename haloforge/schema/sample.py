@@ -46,6 +46,7 @@ class EndReason(StrEnum):
         return "length" if self in (EndReason.MAX_TOKENS, EndReason.CONTEXT) else "stop"
 
 
+NOT_SAMPLED = -1
 UNSCORED = (Outcome.INFRA_ERROR, Outcome.PROBLEM_ERROR)
 
 
@@ -86,6 +87,9 @@ class Sample(Row):
     end_reason: str | None = None
     code: str | None = None
     loss_mask: list[bool] | None = None
+    policy_versions: list[int] | None = None
+    """With `raft.max_staleness`, the cycle whose policy sampled each of the `token_ids`, or
+    NOT_SAMPLED. Cycle 0 is the start. `policy` is then the digest of the last of these."""
 
 
 class Repair(Row):

@@ -17,7 +17,7 @@ from haloforge.errors import InfraError, first_line
 from haloforge.schema import SAMPLE_SCHEMA, VERDICT_SCHEMA, Sample, Verdict
 
 BATCH_ROWS = 1024
-PER_TOKEN = ("token_ids", "logprobs", "prompt_ids", "loss_mask")
+PER_TOKEN = ("token_ids", "logprobs", "prompt_ids", "loss_mask", "policy_versions")
 """Columns with many values per sample, which are read only where they are needed."""
 SAMPLE = [name for name in SAMPLE_SCHEMA.names if name not in PER_TOKEN]
 _TYPES = {field.name: field.type for schema in (SAMPLE_SCHEMA, VERDICT_SCHEMA) for field in schema}

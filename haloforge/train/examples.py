@@ -36,6 +36,7 @@ _ROW_FIELDS = [
     ("digest", pa.int64()),
     ("fault", pa.string()),
     ("prefix", pa.binary()),
+    ("num_stale", pa.int32()),
 ]
 _ENCODED = pa.schema(
     [
@@ -66,6 +67,8 @@ class Examples:
     batch: npt.NDArray[np.int32] | None = None
     """If the rows name their batches: those with the same number are in one step."""
     prefixes: Keys | None = None
+    num_stale: npt.NDArray[np.int32] | None = None
+    """As in `Record`, for each row."""
 
     def __len__(self) -> int:
         return len(self.length)
@@ -82,6 +85,17 @@ class Examples:
         if found is None:
             return np.full(self.num_trained[index], np.nan, np.float32)
         return np.asarray(found.to_numpy(zero_copy_only=False))
+
+    @property
+    def has_stale_tokens(self) -> bool:
+        return self.num_stale is not None and bool(self.num_stale.any())
+
+    def current_logprobs(self, index: int) -> npt.NDArray[np.float32]:
+        """As `logprobs`, with NaN for the tokens of earlier policies."""
+        logprobs = self.logprobs(index).copy()
+        if self.num_stale is not None:
+            logprobs[: self.num_stale[index]] = np.nan
+        return logprobs
 
     def lengths(self) -> Sequence[int]:
         """Number of tokens of each row."""
@@ -227,6 +241,7 @@ def _encoded_table(chunk: _Chunk, encoding: Encoding) -> pa.Table:
                 "num_trained": sum(record.mask),
                 "digest": int.from_bytes(sha.digest()[:8], "little", signed=True),
                 "prefix": prefix_key(ids.tobytes()),
+                "num_stale": record.num_stale,
                 "tokens": ids,
                 "trained": record.mask,
                 "logprobs": record.logprobs,
@@ -253,7 +268,7 @@ def _index(encoded: Sequence[tuple[_Index, Any]]) -> Examples:
     rows = pa.concat_tables(tables)
     if faults := rows["fault"].drop_null():
         raise InputError(faults[0].as_py())
-    numbers = ("block", "offset", "length", "num_trained", "weight")
+    numbers = ("block", "offset", "length", "num_trained", "weight", "num_stale")
     return Examples(
         blocks=tuple(block for _, block in encoded),
         digest=hashlib.sha256(rows["digest"].to_numpy().tobytes()).hexdigest(),

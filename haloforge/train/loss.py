@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
-from math import log
+from math import log, nan
 from typing import Any
 
 import numpy as np
@@ -26,6 +26,7 @@ _PROBE_TOKENS = 8
 _MAX_CORRECTION = 2.0  # truncated importance sampling
 _MIN_MEAN, _MAX_MEAN, _MAX_STD = 0.95, 1.05, 0.3
 _OUTLIER = 4.0  # larger ratios count as this in the check, so that one token cannot fail it
+_MIN_CURRENT = 32  # among stale tokens; with fewer, rounding alone could fail the check
 NEARLY_EQUAL = 0.03
 """Up to this distance of the ratio's mean from 1, and standard deviation, far less than PPO lets it
 change by, the engines' log-probabilities do for the trainer's."""
@@ -45,17 +46,18 @@ def sampled_ratio(
     older: bool = False,
 ) -> dict[str, float] | None:
     """As `Reference.ratio`, over the tokens in `logprobs` whose engines told their probability;
-    None where no worker has any. Raises as `Reference`, if not `older`."""
+    None where no worker has any. Raises as `Reference`, if not `older`. Tokens of earlier
+    policies are left out."""
     sums = torch.zeros(3, dtype=torch.float64, device=device)  # of ratios to the power of 0, 1, 2
     for rows, own in logprobs:
         if rows:
-            engines = np.concatenate([examples.logprobs(row) for row in rows])
+            engines = np.concatenate([examples.current_logprobs(row) for row in rows])
             ratio = (own - torch.from_numpy(engines).to(device)).exp().clamp(max=_OUTLIER).double()
             ratio = ratio[~ratio.isnan()]
             sums += torch.stack([(ratio**power).sum() for power in range(3)])
     torch.distributed.all_reduce(sums)
     number, total, squares = sums.tolist()
-    if not number:
+    if number < (_MIN_CURRENT if examples.has_stale_tokens else 1):
         return None
     mean = total / number
     std = max(0.0, squares / number - mean**2) ** 0.5
@@ -128,17 +130,20 @@ class Reference:
     ) -> None:
         self._first = np.concatenate([[0], np.cumsum(examples.num_trained, dtype=np.int64)])
         both = torch.zeros((2, int(self._first[-1])), device=device)  # the trainer's, the engines'
+        own_rows = []
         for rows, own in logprobs:
             if rows:
+                own_rows.append(rows)
                 places = self._places(rows)
                 engines = np.concatenate([examples.logprobs(row) for row in rows])
                 both[0, places], both[1, places] = own, torch.from_numpy(engines).to(device)
         torch.distributed.all_reduce(both)
         # A copy, as a view would keep both.
         self._logprobs, self._log_ratio = both[0].clone(), both[0] - both[1]
-        ratio = self._log_ratio.exp().clamp(max=_OUTLIER)
-        mean, std = float(ratio.mean()), float(ratio.std())
-        self.ratio = {"mean": mean, "std": std} if older else _checked(mean, std)
+        own_share = ((rows, self._logprobs[self._places(rows)]) for rows in own_rows)
+        self.ratio = sampled_ratio(examples, own_share, device, older)
+        if self._log_ratio.isnan().any() and not older:
+            _checked(nan, nan)
 
     def of(self, rows: Sequence[int], pool: Pool = _each) -> tuple[torch.Tensor, torch.Tensor]:
         """For the tokens of `rows`, the log-probabilities and the importance weights that correct

@@ -27,6 +27,8 @@ class Record(NamedTuple):
     logprobs: list[float] | None = None
     weight: float = 1.0
     batch: int | None = None
+    num_stale: int = 0
+    """How many of the first tokens with a loss were sampled by earlier policies."""
 
     def within(self, max_length: int) -> "Record | None":
         """The record cut to this length, or None if no token with a loss is left. Raises ValueError
@@ -101,6 +103,8 @@ class SampledRow:
     batch: int | None = None
     sampled: list[bool] | None = None
     """For an episode, which tokens are the model's and not an observation's."""
+    num_stale: int = 0
+    """How many of the first `token_ids` were sampled by earlier policies."""
 
     def record(self, encoding: Encoding) -> Record | None:
         """Returns None if no token has a loss."""
@@ -110,7 +114,14 @@ class SampledRow:
         logprobs = [*compress(self.logprobs or [], mask)]
         # An end of turn that was added has no log-probability.
         known = [*logprobs, math.nan][: sum(encoded.trained)] if logprobs else None
-        return Record(encoded.input_ids, encoded.trained, known, self.weight, self.batch)
+        return Record(
+            encoded.input_ids,
+            encoded.trained,
+            logprobs=known,
+            weight=self.weight,
+            batch=self.batch,
+            num_stale=sum(mask[: self.num_stale]),
+        )
 
     def loss_mask(self, tokenizer: "PreTrainedTokenizerBase", thoughts: bool) -> list[bool]:
         """Which of the `token_ids` have a loss. A forced token has NaN as its log-probability."""

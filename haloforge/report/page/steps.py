@@ -25,6 +25,9 @@ _CURVES = {
     "KL divergence": (("training", "kl"), ".2g"),
     "clipped fraction": (("training", "clipped_fraction"), ".1%"),
     "gradient norm": (("training", "grad_norm"), ".3g"),
+    "age of tokens, cycles": (("rollouts", "mean_age"), ".2f"),
+    "requests per engine": (("rollouts", "requests_per_engine"), ".0f"),
+    "prefix cache hit rate": (("rollouts", "cache_hit_rate"), ".0%"),
 }
 
 

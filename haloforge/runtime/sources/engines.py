@@ -23,6 +23,7 @@ from haloforge.runtime.prompts import encode_prompts, require_context
 from haloforge.runtime.recovery import require_nodes
 from haloforge.runtime.session import Session
 from haloforge.runtime.sources.base import Draw, PendingSamples, SampleSource, Shortfall
+from haloforge.runtime.sources.engine_load import measuring_load
 from haloforge.runtime.sources.engine_watch import EngineWatch
 from haloforge.runtime.verifiers import RayVerifiers
 from haloforge.schema import Problem
@@ -85,7 +86,10 @@ class EngineSource(SampleSource):
                     session.trainer_pool.begin_saving()
                 yield
 
-        with EngineWatch(session, pool, draw.folder, draw.title) as watch:
+        with (
+            EngineWatch(session, pool, draw.folder, draw.title) as watch,
+            measuring_load(session, pool, draw.folder, draw.title),
+        ):
             pending.commit(one_pass, is_exhausted=lambda: budget.used_up)
 
     def _episodes(
@@ -138,14 +142,20 @@ def _engines(session: Session, draw: Draw, num_samples: int) -> EnginePool:
     """The engines with the policy loaded and checked. Asks for enough verifiers to keep up."""
     _ = session.fleet  # raises if no node may verify, before engines start
     pool = session.engines(draw.policy)
-    checked = session.settings.rollout.check_policy and draw.policy.probe is not None
-    if checked and not (draw.first or draw.repairs) and (check := pool.policy_check()):
-        session.report.detail(f"{draw.title}: policy check: {check}")
-        store_check(draw.folder, check)
+    if not (draw.first or draw.repairs):
+        record_policy_check(session, pool, draw.folder, draw.title)
     wanted = num_samples // _SAMPLES_OF_VERIFIER
     if wanted > 1 and session.placement.gpus_per_engine:  # Ray would add a third at a time
         session.verifiers = max(session.verifiers, min(wanted, session.fleet.max_actors))
     return pool
+
+
+def record_policy_check(session: Session, pool: EnginePool, folder: Path, title: str) -> None:
+    """Reports how well the engines reproduce their policy, and stores that beside its samples."""
+    checked = session.settings.rollout.check_policy and pool.policy.probe is not None
+    if checked and (check := pool.policy_check()):
+        session.report.detail(f"{title}: policy check: {check}")
+        store_check(folder, check)
 
 
 def _repair_prompt(store: SampleStore, draw: Draw, number: int) -> Prompt:

@@ -68,12 +68,13 @@ def _judge_group(actor: ActorHandle, *arguments: Any) -> Any:
 class VerifierDispatch(Generic[_Job]):
     """Sends each job to the least busy verifier, with at most `in_flight` in each. One that has
     died gets none until it is back, and others do its jobs. `send` makes the call, from the actor,
-    the job and the arguments of `StayingVerifierActor.use`."""
+    the job and the arguments of `StayingVerifierActor.use`. Without `problems`, each job brings its
+    own, and may run beside those of another pass."""
 
     def __init__(
         self,
         actors: list[ActorHandle],
-        problems: "ray.ObjectRef[Any]",
+        problems: "ray.ObjectRef[Any] | None",
         send: Callable[..., Any],
         in_flight: int,
         stop: threading.Event | None = None,
@@ -82,7 +83,8 @@ class VerifierDispatch(Generic[_Job]):
         self.waiting: deque[_Job] = deque()
         self.sent: dict[ray.ObjectRef, tuple[int, _Job]] = {}
         self._call, self._most = send, in_flight
-        self._actors, self._problems, self._stage = actors, problems, uuid.uuid4().hex
+        self._actors, self._stage = actors, uuid.uuid4().hex
+        self._problems = [] if problems is None else [problems]
         self._in_flight: dict[int, int] = {}  # of the verifiers that are up
         self._starting = {self._start(index): index for index in range(len(actors))}
         self._up_at = time.monotonic()
@@ -94,7 +96,7 @@ class VerifierDispatch(Generic[_Job]):
 
     def _start(self, index: int) -> "ray.ObjectRef[Any]":
         ready = self._actors[index].use.options(max_task_retries=-1)  # through its restarts
-        started: ray.ObjectRef[Any] = ready.remote([self._problems], self._stage)
+        started: ray.ObjectRef[Any] = ready.remote(self._problems, self._stage)
         return started
 
     def advance(self, timeout_s: float = 1.0) -> Iterator[Any]:
@@ -130,7 +132,7 @@ class VerifierDispatch(Generic[_Job]):
                 return
             self._in_flight[index] += 1
             group = self.waiting.popleft()
-            call = self._call(self._actors[index], group, [self._problems], self._stage)
+            call = self._call(self._actors[index], group, self._problems, self._stage)
             self.sent[call] = index, group
         if time.monotonic() - self._up_at > PATIENCE_S and not any(map(_is_placed, self._actors)):
             raise NoVerifierError
@@ -186,10 +188,13 @@ class StayingVerifierActor:
         """Prepares for the pass `stage`. In a list the problems are not fetched for each call."""
         with self._lock:
             if self._actor is None:
-                self._actor = VerifierActor(self._settings, problems[0], self._own, stage)
-            elif stage != self._stage:
+                self._actor = VerifierActor(
+                    self._settings, problems[0] if problems else {}, self._own, stage
+                )
+            elif problems and stage != self._stage:
                 self._actor.begin(problems[0], stage)
-            self._stage = stage
+            if problems:
+                self._stage = stage
 
     def judge(self, group: pa.Table, problems: "list[ray.ObjectRef[Any]]", stage: str) -> pa.Table:
         self.use(problems, stage)

@@ -5,7 +5,7 @@ import os
 import threading
 import time
 import uuid
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
@@ -14,7 +14,7 @@ import ray
 
 from haloforge.groups import judged_group, samples_of
 from haloforge.placement import Fleet
-from haloforge.schema import digest
+from haloforge.schema import Problem, digest
 from haloforge.verify.own_sources import OwnSource
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import ATTEMPTS, Verifier
@@ -76,7 +76,7 @@ class VerifierActor:
     def __init__(
         self,
         settings: VerifySettings,
-        problems: "ray.ObjectRef[Any]",
+        problems: "Mapping[str, Problem] | ray.ObjectRef[Any]",
         own: OwnSource | None,
         stage: str,
     ) -> None:

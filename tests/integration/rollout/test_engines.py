@@ -1,5 +1,6 @@
 """One real engine of each kind: swaps that drain, stops, kills at work, what a driver leaves."""
 
+import itertools
 import math
 import os
 import re
@@ -18,6 +19,7 @@ from haloforge.model.policy import Policy, resolve_policy
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.settings import Sampling
 from haloforge.rollout.vllm_engine import prepare_process
+from haloforge.runtime.sources.engine_load import LoadMeter
 from haloforge.tasks.chat import tokenizer_in
 from tests.support.builders.adapters import random_adapter
 from tests.support.engines import PROMPTS, answers_by_problem, kill_under_way, start
@@ -95,6 +97,44 @@ def test_tokens_come_with_the_probability_that_they_were_drawn_with(pool, polici
     assert answer["logprobs"] == pytest.approx(expected.tolist(), abs=1e-3)
     assert answer["logprob_sum"] == pytest.approx(sum(answer["logprobs"]))
     assert 0 < answer["num_tokens"] == len(written)
+
+
+def test_each_part_of_a_partial_rollout_has_the_probabilities_of_its_policy(
+    pool, policies, tmp_path
+):
+    import torch
+    from transformers import AutoModelForCausalLM
+
+    sampling = GREEDY.model_copy(update={"temperature": 0.7, "logprobs": True})
+    prompts = PROMPTS[:12]  # more than the engine runs at once
+    requests = [pool.engines[0].generate.remote(prompt, sampling, None) for prompt in prompts]
+    for version in itertools.count():
+        pool.set_policy(policies[version % 2])
+        pool.resume(version)
+        if not ray.wait(requests, num_returns=len(requests), timeout=0.02 * 1.5**version)[1]:
+            break
+    folders = policies[0].base.path, merged(policies[1], tmp_path / "merged", "fp32").base.path
+    models = [AutoModelForCausalLM.from_pretrained(each, dtype=torch.float32) for each in folders]
+    rows = ray.get(requests)
+    assert any({version % 2 for version in row["policy_versions"]} == {0, 1} for row in rows)
+    for prompt, row in zip(prompts, rows, strict=True):
+        tokens = torch.tensor([prompt.token_ids + row["token_ids"]])
+        logits = torch.cat([model(tokens).logits for model in models]) / 0.7
+        logprobs = logits[:, len(prompt.token_ids) - 1 : -1].log_softmax(-1)
+        writers = torch.tensor(row["policy_versions"]) % 2
+        expected = logprobs[writers, range(row["num_tokens"]), row["token_ids"]]
+        assert row["logprobs"] == pytest.approx(expected.tolist(), abs=1e-3)
+        assert row["finish_reason"] == "stop" or row["num_tokens"] == sampling.max_tokens
+
+
+@VLLM
+def test_the_size_and_the_hits_of_the_cache_are_known(pool, policies):
+    meter = LoadMeter(pool)
+    for _ in range(2):
+        short = GREEDY.model_copy(update={"max_tokens": 1})
+        ray.get(pool.engines[0].generate.remote(Prompt([77] * 100), short, policies[0]))
+    assert meter.load().figures()["cache_hit_rate"] == 96 / 200  # whole blocks of 32 tokens
+    assert 1 < pool.cache.sequences < math.inf
 
 
 def test_a_seeded_completion_is_the_same_in_any_batch(pool, policies):

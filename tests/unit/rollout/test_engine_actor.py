@@ -27,6 +27,9 @@ ONE, TWO = (Policy(name, BASE, HERE, name) for name in ("one", "two"))
 class ScriptedEngine:
     """Notes what it is asked, and answers with the policy that it has by then."""
 
+    cache_tokens = None
+    prompt_tokens = cached_tokens = 0
+
     def __init__(self):
         self.dead = False
         self.max_num_seqs = 8

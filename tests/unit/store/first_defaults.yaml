@@ -235,3 +235,5 @@ Sampling.episodes: null
 SqlSettings.schema_linking: false
 TrainSettings.save_minutes: 5
 Settings.control: false
+RaftSettings.max_staleness: 0
+RolloutSettings.engine_kwargs: {}

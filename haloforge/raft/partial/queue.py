@@ -1,0 +1,86 @@
+"""Decides when a group of samples may begin, and which groups a cycle trains on.
+
+Groups are numbered in the order in which a synchronous run would take their problems. Each is
+trained on exactly once. A group's deadline is the last cycle in which none of its tokens is too
+old, and the queue never holds more groups than the cycles until their deadlines can take.
+"""
+
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+import pyarrow as pa
+
+
+class JudgedRow(NamedTuple):
+    """A sample and its verdict, as tables of one row. Python's lists would take ten times the
+    memory."""
+
+    sample: pa.Table
+    verdict: pa.Table
+
+
+@dataclass
+class QueuedGroup:
+    deadline: int
+    rows: dict[int, JudgedRow] = field(default_factory=dict)
+    """The finished samples by their index."""
+
+
+@dataclass
+class GroupQueue:
+    """`cycle` is the next one to take its groups."""
+
+    groups_per_cycle: int
+    group_size: int
+    max_staleness: int
+    last_cycle: int
+    cycle: int = 1
+    num_begun: int = 0
+    groups: dict[int, QueuedGroup] = field(default_factory=dict)
+
+    def deadline(self, version: int) -> int:
+        """The last cycle that may train on a token of this policy."""
+        return version + 1 + self.max_staleness
+
+    def may_begin(self, version: int) -> bool:
+        """Whether a group that this policy begins can be trained on in time."""
+        num_cycles = min(self.deadline(version), self.last_cycle) - self.cycle + 1
+        return len(self.groups) < num_cycles * self.groups_per_cycle
+
+    def begin(self, version: int) -> int:
+        """Adds the next group, and returns its number."""
+        number = self.num_begun
+        self.groups[number] = QueuedGroup(self.deadline(version))
+        self.num_begun += 1
+        return number
+
+    def reopen(self, num_begun: int) -> None:
+        """Adds the groups that a stopped run had begun."""
+        while self.num_begun < num_begun:
+            self.begin(self.cycle - 1)
+
+    def missing(self, number: int) -> list[int]:
+        """The indices of a group's unfinished samples."""
+        return [index for index in range(self.group_size) if index not in self.groups[number].rows]
+
+    def is_complete(self, number: int) -> bool:
+        return len(self.groups[number].rows) == self.group_size
+
+    def choose(self) -> list[int] | None:
+        """The oldest complete groups. Returns None if they are too few, or if the cycle must wait
+        for another group because no later cycle could take it."""
+        by_age = sorted(self.groups, key=lambda number: (self.groups[number].deadline, number))
+        chosen = set([*filter(self.is_complete, by_age)][: self.groups_per_cycle])
+        if len(chosen) < self.groups_per_cycle:
+            return None
+        others = (self.groups[number] for number in by_age if number not in chosen)
+        for place, group in enumerate(others):
+            if self.cycle + 1 + place // self.groups_per_cycle > group.deadline:
+                return None
+        return sorted(chosen)
+
+    def remove(self, numbers: list[int]) -> None:
+        """The cycle has taken these groups."""
+        for number in numbers:
+            del self.groups[number]
+        self.cycle += 1

@@ -1,0 +1,275 @@
+"""Fills each cycle from a queue of groups that the engines sample ahead."""
+
+import threading
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from functools import lru_cache, partial
+from typing import Any
+
+import pyarrow as pa
+from ray.actor import ActorHandle
+from ray.exceptions import RayError
+
+from haloforge.errors import InfraError
+from haloforge.model.policy import Policy
+from haloforge.raft import difficulty
+from haloforge.raft.difficulty import Plan
+from haloforge.raft.partial.queue import GroupQueue, JudgedRow, QueuedGroup
+from haloforge.raft.partial.storage import QueueFolder, copy_groups, sampled_versions, staleness_of
+from haloforge.raft.policies import Policies
+from haloforge.raft.rollouts import Rollouts, beside
+from haloforge.raft.sampler import CycleSampler
+from haloforge.rollout.stage import Requests
+from haloforge.runtime.committing import SampleStore
+from haloforge.runtime.judging import cause_of
+from haloforge.runtime.prompts import encode_prompts
+from haloforge.runtime.recovery import require_nodes, surviving_node_loss
+from haloforge.runtime.rollout_stream import RolloutStream
+from haloforge.runtime.sources.engine_load import measuring_load
+from haloforge.runtime.sources.engine_watch import EngineWatch
+from haloforge.runtime.sources.engines import record_policy_check
+from haloforge.runtime.verifiers import RayVerifiers
+from haloforge.schema import SAMPLE_SCHEMA, VERDICT_SCHEMA, Outcome, Problem
+from haloforge.schema.sample import EndReason
+from haloforge.store.layout import CycleFolder
+from haloforge.store.shards import Judged, ShardWriter
+from haloforge.verify.workers.pool import NoVerifierError
+
+_POLL_S = 0.05
+_CHECK_S = 2.0
+
+
+class PartialSampler(CycleSampler):
+    """A cycle takes the groups that are complete first, and waits only for those that are due."""
+
+    def __init__(self, run: Rollouts, policies: Policies) -> None:
+        super().__init__(run, policies)
+        self._session = run.session
+        self._folder = QueueFolder(run.output)
+        self._size = run.rules.problems_in_cycle(len(run.problems))
+        self._batch = lru_cache(2 * run.rules.max_staleness + 2)(self._problems_by_id)
+        self._queue = self._empty_queue(cycle=0)
+        self._stream: RolloutStream | None = None
+        self._version = 0
+        self._known_restarts = 0
+
+    def policy(self, cycle: int) -> Policy:
+        return self.policies.of(cycle - 1)
+
+    def problems(self, cycle: int) -> Sequence[Problem]:
+        taken = map(self._problem, self._folder.groups_of(cycle).taken)
+        return [*{problem.problem_id: problem for problem in taken}.values()]
+
+    def staleness(self, cycle: int) -> dict[str, float]:
+        return staleness_of(CycleFolder(self.run.output, cycle))
+
+    def sample(self, policy: Policy, cycle: int) -> Plan:
+        folder = CycleFolder(self.run.output, cycle)
+        if self._queue.cycle != cycle:
+            self._restore(cycle)
+        # The samples of the last cycle stay, since it is repeated if its adapter is corrupt.
+        self._folder.delete_before(cycle - 1 - self._queue.max_staleness)
+        with ShardWriter(folder.samples) as shards:  # its commit records the seconds of sampling
+            taken = surviving_node_loss(self._session, partial(self._wait_for_groups, policy))
+            self._folder.record(self._queue, taken)
+            copy_groups([self._queue.groups[number] for number in taken], folder, shards)
+        self._queue.remove(taken)
+        rates = self.run.rates.before(self.run.output, cycle)
+        return difficulty.plan(self.problems(cycle), rates, cycle, self.run.rules)
+
+    @contextmanager
+    def ahead(self, policy: Policy, cycle: int) -> Iterator[None]:
+        if not (self._stream and self._samples_during_training):
+            yield
+            return
+        stream = self._stream
+        stop = threading.Event()
+
+        def collect() -> None:
+            try:
+                self._collect(stream, until=stop.is_set)
+            except InfraError as error:  # the next cycle recovers from it, or raises it again
+                self._session.report.say(f"raft: sampling stopped during training: {error}")
+
+        stream.begin_phase(self._verifiers())
+        with beside(collect, stop):
+            yield
+            stop.set()
+
+    def close(self) -> None:
+        if self._stream and self._queue.groups:
+            self._stream.close()
+
+    @property
+    def _title(self) -> str:
+        return f"raft cycle {self._queue.cycle}"
+
+    @property
+    def _samples_during_training(self) -> bool:
+        placement = self._session.placement
+        has_own_gpus = placement.gpus_per_engine > 0 and not placement.engines_sleep
+        return has_own_gpus or self.run.rules.overlap
+
+    def _wait_for_groups(self, policy: Policy) -> list[int]:
+        session = self._session
+        queue = self._queue
+        folder = self.run.samples(queue.cycle)
+        recorded = (
+            self._folder.groups_of(queue.cycle).taken
+            if self._folder.has_record(queue.cycle)
+            else None
+        )
+
+        def is_ready() -> bool:
+            num_complete = min(self._size, sum(map(queue.is_complete, queue.groups)))
+            stage.advance(num_complete - stage.done, f"{len(queue.groups)} in the queue")
+            if session.trainer_pool:
+                session.trainer_pool.begin_saving()
+            return all(map(queue.is_complete, recorded)) if recorded else bool(queue.choose())
+
+        stream = self._resumed_stream(policy)
+        record_policy_check(session, stream.pool, folder, self._title)
+        with (
+            EngineWatch(session, stream.pool, folder, self._title),
+            measuring_load(session, stream.pool, folder, self._title),
+            session.report.stage(self._title, self._size, "groups") as stage,
+        ):
+            self._collect(stream, until=is_ready)
+            if not self._samples_during_training:
+                stream.pool.pause()
+        return recorded or queue.choose() or []
+
+    def _resumed_stream(self, policy: Policy) -> RolloutStream:
+        """New engines begin the unfinished samples again."""
+        _ = self._session.fleet  # raises if no node may verify, before engines start
+        pool = self._session.engines(policy)
+        self._version = self._queue.cycle - 1
+        self._known_restarts = pool.restarts()
+        pool.resume(self._version)
+        if self._stream and self._stream.pool is pool:
+            self._stream.begin_phase(self._verifiers())
+            return self._stream
+        self._stream = RolloutStream(self._session, pool, self.run.sampling, self._verifiers())
+        for number in self._queue.groups:
+            self._submit(self._stream, number)
+        return self._stream
+
+    def _verifiers(self) -> list[ActorHandle]:
+        session = self._session
+        verifiers = RayVerifiers(session, session.settings.verify).persistent(session.fleet)
+        assert verifiers is not None  # short cycles always have them
+        return verifiers.actors
+
+    def _collect(self, stream: RolloutStream, until: Callable[[], bool]) -> None:
+        """Begins groups and commits their samples. Raises InfraError if its workers are lost."""
+        queue = self._queue
+        checked_at = time.monotonic()
+        with ShardWriter(self._folder.arrivals(queue.cycle)) as shards:
+            while not until():
+                while queue.may_begin(self._version) and (
+                    len(queue.groups) < self._size or stream.has_room
+                ):
+                    self._submit(stream, queue.begin(self._version))
+                self._advance(stream, shards)
+                if time.monotonic() - checked_at > _CHECK_S:
+                    self._check_engines(stream)
+                    checked_at = time.monotonic()
+                time.sleep(_POLL_S)
+
+    def _advance(self, stream: RolloutStream, shards: ShardWriter) -> None:
+        try:
+            for judged in stream.advance():
+                self._add(judged, shards)
+        except NoVerifierError:
+            self._session.report.say(f"{self._title}: no verifier is left, so new ones start")
+            assert self._session.verifier_pool is not None
+            self._session.verifier_pool.stop()
+            stream.begin_phase(self._verifiers())
+        except (RayError, InfraError) as error:
+            self._stream = None  # it may have lost track of a sample
+            raise cause_of(error, self._title) from None
+
+    def _check_engines(self, stream: RolloutStream) -> None:
+        """An engine that was restarted holds its requests until it is given the policy."""
+        require_nodes(self._session.placement.engine_nodes, self._title)
+        restarts = stream.pool.restarts()
+        if restarts != self._known_restarts:
+            self._known_restarts = restarts
+            stream.pool.resume(self._version)
+
+    def _submit(self, stream: RolloutStream, number: int) -> None:
+        settings = self._session.settings
+        problem = self._problem(number)
+        requests = Requests(
+            run=self.run.run_id,
+            cycle=number // self._size + 1,
+            problem_ids=[problem.problem_id],
+            samples=self._queue.group_size,
+            prompts=[*encode_prompts(self._session, stream.pool.policy, [problem])],
+            seed=settings.seed if settings.rollout.seeded else None,
+        )
+        stream.submit(problem, requests, self._queue.missing(number))
+
+    def _add(self, judged: Judged, shards: ShardWriter) -> None:
+        sample = judged.sample
+        row = JudgedRow(
+            sample=pa.Table.from_pylist([sample], SAMPLE_SCHEMA),
+            verdict=pa.Table.from_pylist([judged.verdict], VERDICT_SCHEMA),
+        )
+        self._queue.groups[self._number(sample)].rows[sample["index"]] = row
+        if sample.get("end_reason") != EndReason.INFRA_ERROR:  # a resumed run plays it again
+            shards.add_tables(*row)
+        if judged.verdict["outcome"] == Outcome.INFRA_ERROR:
+            self._session.report.failed(judged.verdict["diagnostics"], sample["sample_id"])
+        self._session.observer.judged(sample, judged.verdict)
+
+    def _restore(self, cycle: int) -> None:
+        """Reads the queue as it was before this cycle took its groups."""
+        self._queue = queue = self._empty_queue(cycle)
+        self._stream = None
+        before = self._folder.groups_of(cycle - 1)
+        queue.num_begun = before.num_begun
+        queue.groups = {number: QueuedGroup(queue.deadline(cycle - 1)) for number in before.waiting}
+        for manifest in self._folder.archive_corrupt():
+            self._session.report.say(
+                f"raft: {manifest} cannot be read; its samples are regenerated"
+            )
+        for row in self._folder.rows():
+            [sample] = row.sample.select(["cycle", "problem_id", "index"]).to_pylist()
+            number = self._number(sample)
+            oldest = sampled_versions(row.sample).min(initial=cycle - 1)
+            queue.reopen(number + 1)
+            if number in queue.groups:
+                group = queue.groups[number]
+                group.rows[sample["index"]] = row
+                group.deadline = min(group.deadline, queue.deadline(int(oldest)))
+        if self._folder.has_record(cycle):
+            queue.reopen(self._folder.groups_of(cycle).num_begun)
+            problems = {problem.problem_id: problem for problem in self.problems(cycle)}
+            verify = self._session.settings.verify
+            SampleStore(
+                self._session, self.run.samples(cycle), self._title, problems, verify
+            ).resume()
+
+    def _empty_queue(self, cycle: int) -> GroupQueue:
+        config = self.run.rules
+        return GroupQueue(
+            groups_per_cycle=self._size,
+            group_size=config.samples_per_prompt,
+            max_staleness=config.max_staleness,
+            last_cycle=config.cycles,
+            cycle=cycle,
+        )
+
+    def _problems_by_id(self, batch: int) -> dict[str, Problem]:
+        return {problem.problem_id: problem for problem in self.run.epochs.problems_of(batch)}
+
+    def _problem(self, number: int) -> Problem:
+        batch, place = divmod(number, self._size)
+        return [*self._batch(batch + 1).values()][place]
+
+    def _number(self, sample: dict[str, Any]) -> int:
+        """In the queue, a sample's `cycle` is the one in which a synchronous run would have it."""
+        place = [*self._batch(sample["cycle"])].index(sample["problem_id"])
+        return int((sample["cycle"] - 1) * self._size + place)

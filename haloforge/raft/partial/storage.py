@@ -1,0 +1,136 @@
+"""The queue on disk. Samples are committed to `queue/N` as they arrive while cycle N is the next.
+
+A cycle first records which groups it takes, and then copies their samples to its own folder. So a
+kill at any moment loses no committed sample, and gives none to two cycles.
+"""
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+from pydantic import ValidationError
+
+from haloforge.errors import InputError
+from haloforge.files.jsonl import first_fault
+from haloforge.raft.partial.queue import GroupQueue, JudgedRow, QueuedGroup
+from haloforge.schema import SAMPLE_SCHEMA, VERDICT_SCHEMA, Row
+from haloforge.schema.sample import NOT_SAMPLED
+from haloforge.store.commits import committed
+from haloforge.store.layout import GROUPS, QUEUE, VERDICTS, CycleFolder
+from haloforge.store.reader import read_table
+from haloforge.store.run import delete_folder, write_atomic
+from haloforge.store.shards import (
+    ShardWriter,
+    archive_corrupt,
+    committed_ids,
+    sample_shards,
+    unplayed_ids,
+)
+
+
+class CycleGroups(Row):
+    """The numbers of the groups that a cycle has `taken`, and the state of the queue after that."""
+
+    taken: list[int]
+    waiting: list[int]
+    num_begun: int
+
+
+@dataclass(frozen=True)
+class QueueFolder:
+    """The queue of the run in the folder `run`."""
+
+    run: Path
+
+    def arrivals(self, cycle: int) -> Path:
+        return self.run / QUEUE / str(cycle)
+
+    def has_record(self, cycle: int) -> bool:
+        return self._record(cycle).is_file()
+
+    def groups_of(self, cycle: int) -> CycleGroups:
+        """Raises InputError if the record is missing or invalid."""
+        if cycle == 0:
+            return CycleGroups(taken=[], waiting=[], num_begun=0)
+        path = self._record(cycle)
+        try:
+            return CycleGroups.model_validate_json(path.read_bytes())
+        except FileNotFoundError:
+            raise InputError(f"{path} was deleted, but the run needs it: put it back") from None
+        except ValidationError as error:
+            raise InputError(f"{path}: {first_fault(error)}") from None
+
+    def record(self, queue: GroupQueue, taken: list[int]) -> None:
+        waiting = sorted(queue.groups.keys() - set(taken))
+        groups = CycleGroups(taken=taken, waiting=waiting, num_begun=queue.num_begun)
+        write_atomic(self._record(queue.cycle), groups.model_dump_json() + "\n")
+
+    def archive_corrupt(self) -> list[Path]:
+        return [manifest for folder in self._folders() for manifest in archive_corrupt(folder)]
+
+    def rows(self) -> Iterator[JudgedRow]:
+        """All committed samples, including those that a cycle has taken."""
+        for folder in self._folders():
+            for commit in committed(folder):
+                samples = read_table(commit.file(), SAMPLE_SCHEMA.names)
+                verdicts = read_table(commit.file(VERDICTS), VERDICT_SCHEMA.names)
+                for place in range(samples.num_rows):
+                    yield JudgedRow(samples.slice(place, 1), verdicts.slice(place, 1))
+
+    def delete_before(self, cycle: int) -> None:
+        for folder in self._folders():
+            if int(folder.name) < cycle:
+                delete_folder(folder)
+
+    def _record(self, cycle: int) -> Path:
+        return CycleFolder(self.run, cycle).samples / GROUPS
+
+    def _folders(self) -> list[Path]:
+        return sorted(path for path in (self.run / QUEUE).glob("*") if path.name.isdecimal())
+
+
+def copy_groups(groups: Sequence[QueuedGroup], cycle: CycleFolder, shards: ShardWriter) -> None:
+    """Adds the samples that the cycle lacks. Two groups of one problem, which come from different
+    epochs, become one larger group."""
+    present = committed_ids(cycle.samples)
+    unplayed = unplayed_ids(cycle.samples)
+    rows = [row for group in groups for _, row in sorted(group.rows.items())]
+    samples = pa.concat_tables([row.sample for row in rows]).combine_chunks()
+    verdicts = pa.concat_tables([row.verdict for row in rows]).combine_chunks()
+    seen = Counter[str]()
+    indices = []
+    for problem_id in samples["problem_id"].to_pylist():
+        indices.append(seen[problem_id])
+        seen[problem_id] += 1
+    for name, values in (("index", indices), ("cycle", [cycle.number] * len(rows))):
+        samples = samples.set_column(SAMPLE_SCHEMA.get_field_index(name), name, pa.array(values))
+    ids = samples["sample_id"].to_pylist()
+    is_new = [name not in present for name in ids]
+    shards.add_tables(samples.filter(is_new), verdicts.filter(is_new))
+    for place, name in enumerate(ids):
+        if name in unplayed:
+            shards.add(*samples.slice(place, 1).to_pylist(), *verdicts.slice(place, 1).to_pylist())
+
+
+def sampled_versions(samples: pa.Table) -> np.ndarray[Any, Any]:
+    """The policy's version for each token that was sampled."""
+    versions = np.asarray(pc.list_flatten(samples["policy_versions"]))
+    return np.compress(versions != NOT_SAMPLED, versions)
+
+
+def staleness_of(cycle: CycleFolder) -> dict[str, float]:
+    """The mean and maximum age in cycles of its sampled tokens, and the fraction that is stale."""
+    tables = [read_table(shard, ["policy_versions"]) for shard in sample_shards(cycle.samples)]
+    ages = cycle.number - 1 - sampled_versions(pa.concat_tables(tables))
+    if not len(ages):
+        return {}
+    return {
+        "mean_age": float(ages.mean()),
+        "max_age": int(ages.max()),
+        "stale_fraction": float((ages > 0).mean()),
+    }
