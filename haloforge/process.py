@@ -5,6 +5,7 @@ import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+_EXPANDABLE = "expandable_segments:True"
 _SPIN_COUNT = "1000"
 """How often an idle OpenMP thread looks for work before it sleeps. With the default of 300,000 it
 holds a core for milliseconds, while the thread that it waits for may have none."""
@@ -23,6 +24,29 @@ def cpu_worker_variables() -> dict[str, str]:
     """The environment for a new process that runs a model on CPUs. The user's own values win."""
     allocator = {name: os.environ.get(name, value) for name, value in _ALLOCATOR.items()}
     return allocator | openmp_variables()
+
+
+def gpu_trainer_variables() -> dict[str, str]:
+    """The environment for a new trainer on a GPU. The user's own options win.
+
+    With fixed segments, small trained tensors fill the gaps beside the frozen weights, and keep
+    their memory from being released when the trainer rests.
+    """
+    name, options = _allocator_options()
+    if "expandable_segments" not in options:
+        options = f"{options},{_EXPANDABLE}".lstrip(",")
+    return {name: options}
+
+
+def has_expandable_segments() -> bool:
+    return _EXPANDABLE in _allocator_options()[1]
+
+
+def _allocator_options() -> tuple[str, str]:
+    """The variable that configures PyTorch's allocator, and its value."""
+    names = ("PYTORCH_CUDA_ALLOC_CONF", "PYTORCH_ALLOC_CONF")
+    name = next((each for each in names if each in os.environ), names[0])
+    return name, os.environ.get(name, "")
 
 
 def openmp_variables() -> dict[str, str]:

@@ -25,9 +25,10 @@ from haloforge.console.output import json_option, show
     "--part",
     "parts",
     multiple=True,
-    type=click.Choice(["train", "cycle"]),
-    help="Run only this part of --run: train tests training without Ray or vLLM, and cycle runs "
-    "two RAFT cycles without a verifier. May be repeated.  [default: both]",
+    type=click.Choice(["train", "cycle", "steps"]),
+    help="Run only this part of --run: train tests training without Ray or vLLM, cycle runs "
+    "two RAFT cycles without a verifier, and steps runs two short cycles at full size. May be "
+    "repeated.  [default: all]",
 )
 @json_option
 @settings_options

@@ -17,7 +17,7 @@ from haloforge.runtime.driver import ask_driver
 from haloforge.store.cache import cache_folder
 from haloforge.verify.toolchains import toolchain_names
 
-PARTS = ("train", "cycle")
+PARTS = ("train", "cycle", "steps")
 """Of `doctor --run`."""
 
 
@@ -106,6 +106,10 @@ def _run(part: str, settings: Settings) -> list[Finding]:
         from haloforge.doctor.training import prove_training
 
         return prove_training(settings)
+    if part == "steps":
+        from haloforge.doctor.short_cycles import prove_short_cycles
+
+        return prove_short_cycles(settings)
     from haloforge.doctor.cycle import prove_cycle
 
     return prove_cycle(settings)

@@ -8,7 +8,7 @@ from haloforge.errors import InputError, ResourceError
 from haloforge.placement import Fleet, Placement
 from haloforge.plan.datasheet import with_computed
 from haloforge.plan.hours import Rates, Stage, cycle_samples, rates_of, stages_of
-from haloforge.plan.memory import GB, Items, disk
+from haloforge.plan.memory import GB, Items, disk, offloaded_to_disk
 from haloforge.plan.nodes import (
     Node,
     Seats,
@@ -72,6 +72,10 @@ def plan_on(nodes: list[Node], settings: Settings, measured: Path | None = None)
     except InputError as error:  # the problems may be only where the run will be
         unknown = str(error)
     disks = [disk(seat, memory.shape, settings, samples, rates.answer_tokens) for seat in seats]
+    for place, items in zip(seats, disks, strict=True):
+        offloaded = offloaded_to_disk(place, memory.shape, placement)
+        if offloaded:
+            items["weights of resting trainers"] = offloaded
     misfits = [*memory.misfits.values()]
     teacher = None
     if shape := teacher_shape(settings):

@@ -8,8 +8,9 @@ policies.
 
 import json
 from dataclasses import dataclass
-from math import ceil
+from math import ceil, exp
 from pathlib import Path
+from statistics import NormalDist
 from typing import Any
 
 import yaml
@@ -25,8 +26,10 @@ from haloforge.store.run import read_record
 from haloforge.tasks.measured import problems_to_measure, read_source, with_protocol
 from haloforge.tasks.problems import choose_problems
 from haloforge.tasks.sft import read_sft
+from haloforge.train.objectives import find_objective
 
 _HOUR = 3600
+_LENGTH_SIGMA = 0.9  # an assumption: one sample in a hundred has five times the mean length
 _MANY = 1024  # CPUs of a run that did not note them
 
 
@@ -48,6 +51,8 @@ class Rates:
     min_step_s: float = 0.0
     turns: int = 1
     """Each turn of an episode runs a program, and so does its verdict."""
+    token_s: float = 0.0
+    """The seconds per token of a sample that has its engine to itself, or 0 if that is unknown."""
 
 
 @dataclass(frozen=True)
@@ -63,11 +68,13 @@ class Stage:
     generate: float | None
     verify: float | None
     train: float | None
+    longest: float | None = None
+    """The wait for the longest sample, which more engines do not shorten."""
 
     @property
     def hours(self) -> float | None:
         """Of one time, without the parts whose rate is unknown; None where all are."""
-        sampling = [part for part in (self.generate, self.verify) if part is not None]
+        sampling = [part for part in (self.generate, self.verify, self.longest) if part is not None]
         parts = [part for part in (max(sampling, default=None), self.train) if part is not None]
         return sum(parts) if parts else None
 
@@ -143,20 +150,28 @@ def stages_of(
     answers = raft.samples_per_prompt * raft.attempts
     each = ceil(answers * raft.keep_top_percent)
     kept: float = samples // answers * min(each, raft.max_per_problem or each)
+    if not find_objective(raft.objective).best_only:
+        kept = samples
     kept = min(kept, raft.max_train_samples or kept)
     if rates.kept is not None:
         kept = min(kept, samples * rates.kept)
 
-    def stage(name: str, times: int, samples: int = 0, learned: float = 0) -> Stage:
+    def stage(
+        name: str, times: int, samples: int = 0, learned: float = 0, is_short: bool = False
+    ) -> Stage:
         generated, trained = samples * rates.answer_tokens, learned * rates.answer_tokens
         batch = settings.train.batch_for(round(learned / epochs), placement.trainers)
+        if is_short:
+            batch = max(1, ceil(kept / raft.steps_per_cycle))
         training = _hours(trained, rates.trainer, min(placement.trainers, batch))  # a row each
         hours = (
             _hours(generated, rates.engine, placement.engines),
             _hours(samples * (rates.turns + (rates.turns > 1)), rates.programs, verifier_cpus),
             training and max(training, ceil(learned / batch) * rates.min_step_s / _HOUR),
         )
-        return Stage(name, times, samples, generated, trained, *hours)
+        longest_s = longest_tokens(settings, samples, rates.answer_tokens) * rates.token_s
+        wait = longest_s / (1 + raft.max_staleness if is_short else 1) / _HOUR
+        return Stage(name, times, samples, generated, trained, *hours, longest=wait or None)
 
     scored = len(read_source(raft.eval_prompts, settings)) if raft.eval_prompts else 0
     scores = ceil(raft.cycles / raft.eval_every) + 1
@@ -165,8 +180,23 @@ def stages_of(
         stage("benchmark", 3 if rows else 2, measured),
         *([held_out] if scored else []),
         *([stage("SFT", 1, learned=rows * (tuned.epochs or epochs))] if rows else []),
-        stage("RAFT cycle", raft.cycles, samples, learned=kept * (raft.passes or epochs)),
+        stage(
+            "RAFT cycle",
+            raft.cycles,
+            samples,
+            learned=kept * (raft.passes or epochs),
+            is_short=raft.problems_per_cycle is not None,
+        ),
     ]
+
+
+def longest_tokens(settings: Settings, samples: int, mean: float) -> float:
+    """The likely length of the longest sample, if lengths are log-normal with this mean."""
+    if not samples:
+        return 0.0
+    deviations = NormalDist().inv_cdf(samples / (samples + 1))
+    longest = mean * exp(_LENGTH_SIGMA * deviations - _LENGTH_SIGMA**2 / 2)
+    return max(mean, min(longest, sampling_of(settings.rollout).sample_tokens))
 
 
 def cycle_samples(settings: Settings) -> int:

@@ -20,7 +20,9 @@ from haloforge.rollout.vllm_engine import CPU_KV_CACHE_GB, VLLM_SHARE, lora_capa
 from haloforge.train.deepspeed_config import deepspeed_config
 from haloforge.train.deepspeed_json import read_deepspeed
 from haloforge.train.estimate import trainer_memory
+from haloforge.train.offload import offloads_to_disk
 from haloforge.train.settings import MICRO_BATCH_TOKENS, TrainSettings
+from haloforge.verify.sandbox import PROJECTS_AT_ONCE
 
 GB = 2**30
 Items = dict[str, float]
@@ -39,6 +41,7 @@ _LIVE_PARAMETERS = 1_000_000_000 * 2
 # Sizes of micro-batches to try on a GPU, from verl's limit down, and how much of it they may fill.
 _MICRO_BATCHES = (16384, 12288, 8192, 6144, 5120, MICRO_BATCH_TOKENS["gpu"])
 _TRAINER_FILLS = 0.9
+_BASE_SHARD = 5e9  # the usual size of a file of weights on the hub
 PROCESS_GB = 3.0  # an actor with torch, vLLM or DeepSpeed
 _ROW_BYTES, _TOKEN_BYTES = 500, 4  # of a sample in Parquet, about
 
@@ -180,8 +183,8 @@ def host(
     `process_gb` what the process of each engine and trainer takes beside the model.
 
     One engine merges for all (`Policy.merge_into`). Sleeping engines that apply adapters unmerged
-    keep the base here. A trainer reads the base here before it moves it to its GPU, under ZeRO 3
-    only the first.
+    keep the base here. A trainer moves the base to its GPU shard by shard, but under ZeRO 3 the
+    first one reads all of it.
     """
     size, weights = shape.parameters, shape.parameters * weight_bytes(settings)
     on_gpu = placement.gpus_per_engine > 0
@@ -193,7 +196,7 @@ def host(
         always["KV cache"] = engines * (settings.rollout.kv_cache_gb or CPU_KV_CACHE_GB) * GB
     if placement.trainers_stay:
         always.update({name: trainers * taken for name, taken in trainer.items()})
-        if placement.engines_sleep:
+        if placement.engines_sleep and not offloaded_to_disk(seats, shape, placement):
             always["weights of resting trainers"] = trainers * (size + shape.teacher) * 2.0
     unmerged = _unmerged(shape, settings, on_gpu)
     pinned = pinned_bytes(engines * weights, seats.node.memory_gb * GB)
@@ -205,18 +208,38 @@ def host(
         swap["merging in fp32"] = in_memory
     sandbox = max(settings.verify.compile_memory_mb, settings.verify.run_memory_mb) * 2**20
     sample = {**always, "sandboxes, at their limit": float(seats.verifiers * sandbox)}
+    if settings.rollout.max_turns > 1:
+        sample["sandboxes, at their limit"] *= PROJECTS_AT_ONCE
+        workspaces = _open_episodes(seats, settings) * settings.rollout.workspace_mb * 2.0**20
+        sample["workspaces, at their limit"] = workspaces
     train = dict(always)
     if placement.engines_sleep and (unmerged or settings.rollout.engine == "transformers"):
         train.setdefault("weights of sleeping engines", engines * weights)
     if trainers and on_gpu:
-        readers = 0 if settings.train.load_in_4bit else trainers
-        readers = min(1, readers) if settings.train.zero_stage == 3 else readers
-        read, written = readers * size * 2.0, 24.0 * shape.size.trained  # one after the other
+        read = size * 2.0
+        if settings.train.zero_stage < 3:
+            read = trainers * min(read, _BASE_SHARD)
+        written = 24.0 * shape.size.trained  # after the reading
         read = max(read, trainers * shape.teacher * 2.0)
         name = "trainers read the base" if read >= written else "a checkpoint that is written"
         train[name] = max(read, written)
     train.update({name: trainers * taken for name, taken in trainer.items()})
     return Host({"sample": sample, "swap the policy": swap, "train": train})
+
+
+def offloaded_to_disk(seats: Seats, shape: Shape, placement: Placement) -> float:
+    """The bytes that the node's resting trainers keep in files, if its memory is small."""
+    weights = (shape.parameters + shape.teacher) * 2.0
+    rests = placement.trainers_stay and placement.engines_sleep
+    is_small = offloads_to_disk(weights, seats.node.memory_gb * GB)
+    return seats.trainers * weights if rests and is_small else 0.0
+
+
+def _open_episodes(seats: Seats, settings: Settings) -> float:
+    raft = settings.raft
+    in_cycle = (raft.problems_per_cycle or inf) * raft.samples_per_prompt
+    in_verifiers = seats.verifiers * settings.rollout.episodes_per_verifier
+    return min(in_verifiers, in_cycle * (1 + raft.max_staleness))
 
 
 def _unmerged(shape: Shape, settings: Settings, on_gpu: bool) -> bool:

@@ -86,12 +86,17 @@ def worth_persisting(
         return False
     if not (placement.gpus_per_trainer and can_persist(placement, settings)):
         return False
+    persisting = placement.with_persistent_trainers()
+    if any(memory.offloaded_to_disk(each, shape, persisting) for each in seats):
+        return False
     restarted, persistent = (
-        memory_of(shape, seats, each, settings, process_gb=0)
-        for each in (placement, placement.with_persistent_trainers())
+        memory_of(shape, seats, each, settings, process_gb=0) for each in (placement, persisting)
     )
     assert restarted.kv_sequences is not None and persistent.kv_sequences is not None
     keeps_cache = _KEPT_CACHE * restarted.kv_sequences <= persistent.kv_sequences < inf
+    if settings.rollout.kv_cache_gb and persistent.engine_gpu:  # such a cache gives up no room
+        gpu_gb = min(each.node.gpu_memory_gb for each in seats if each.node.gpus)
+        keeps_cache &= sum(persistent.engine_gpu.values()) <= VLLM_SHARE * gpu_gb * GB
     hosts = zip(persistent.hosts, seats, strict=True)
     has_room = all(host.most[1] <= _HOST_FILLS * each.node.memory_gb * GB for host, each in hosts)
     return keeps_cache and has_room and not persistent.misfits
@@ -119,6 +124,16 @@ _ADVICE = {
 }
 
 
+def _advice(phase: str, items: Items, seats: Seats) -> str:
+    if phase == "train" and seats.trainers == 1 and seats.node.gpus:
+        if "weights of sleeping engines" in items:
+            return "set rollout.policy_swap=merge, with which vLLM keeps no weights while it sleeps"
+        return "choose a smaller model, or a node with more memory"
+    if "workspaces, at their limit" in items:
+        return "lower verify.max_actors, rollout.episodes_per_verifier or rollout.workspace_mb"
+    return _ADVICE[phase]
+
+
 def _host_misfits(hosts: list[Host], seats: list[Seats]) -> Iterator[tuple[str, str]]:
     for host, place in zip(hosts, seats, strict=True):
         for phase, items in host.phases.items():
@@ -128,7 +143,7 @@ def _host_misfits(hosts: list[Host], seats: list[Seats]) -> Iterator[tuple[str, 
                     phase,
                     f"to {phase}, a node with {place.engines} engines and {place.trainers} "
                     f"trainers takes {total:.0f} GB of memory ({listed(items)}); it has "
-                    f"{place.node.memory_gb:.0f}: {_ADVICE[phase]}",
+                    f"{place.node.memory_gb:.0f}: {_advice(phase, items, place)}",
                 )
 
 

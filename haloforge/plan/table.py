@@ -2,6 +2,7 @@
 
 from dataclasses import asdict
 from itertools import groupby
+from math import ceil
 from typing import Any
 
 from haloforge.config import Settings
@@ -51,7 +52,7 @@ def plan_text(found: Plan, settings: Settings) -> str:
     )
     largest = max(found.disks, key=lambda items: sum(items.values()))
     lines += _items("Disk, all on one", largest, settings.plan.disk_gb)
-    lines += ["", *_hours(found)]
+    lines += ["", *_hours(found), *_scaling(found, settings)]
     lines += ["", "Sizes are estimates, except weights, KV cache, gradients and optimizer states."]
     lines += ["", *([f"Does not fit: {misfit}" for misfit in found.misfits] or ["Fits."])]
     return "\n".join(lines)
@@ -125,6 +126,23 @@ def _hours(found: Plan) -> list[str]:
     return lines
 
 
+def _waits(stage: Stage) -> bool:
+    return (stage.longest or 0) > (stage.generate or 0)
+
+
+def _scaling(found: Plan, settings: Settings) -> list[str]:
+    """Says how many engines a short cycle can use."""
+    cycle = found.stages[-1] if found.stages and settings.raft.problems_per_cycle else None
+    if not (cycle and cycle.longest and cycle.generate):
+        return []
+    useful = ceil(found.placement.engines * cycle.generate / cycle.longest)
+    more = "more GPUs" if _waits(cycle) else f"more than {plural(useful, 'engine')}"
+    return [
+        f"  {more} will not make sampling faster: a cycle waits {cycle.longest * 3600:.0f} s for "
+        f"its longest sample; raise raft.max_staleness (now {settings.raft.max_staleness})"
+    ]
+
+
 def _stage(stage: Stage) -> str:
     parts = []
     if stage.samples:
@@ -132,6 +150,8 @@ def _stage(stage: Stage) -> str:
     if stage.trained_tokens:
         parts.append(f"{stage.trained_tokens:,.0f} to train on")
     named = {"generate": stage.generate, "verify": stage.verify, "train": stage.train}
+    if _waits(stage):
+        named["longest sample"] = stage.longest
     hours = ", ".join(f"{name} {part:.2f}" for name, part in named.items() if part is not None)
     total = f"; {stage.hours:.2f} h ({hours})" if stage.hours is not None else ""
     times = f" x {stage.times}" if stage.times > 1 else ""

@@ -1,7 +1,7 @@
 """The memory of a forward and backward pass, counted from the tensors that autograd keeps.
 
-The counts are for a dense transformer with a gated MLP, whose attention kernel keeps no matrix of
-scores. `tests/integration/train/test_peak_memory.py` compares them with real passes.
+The counts are for a dense transformer with a gated MLP.
+`tests/integration/train/test_peak_memory.py` compares them with real passes.
 """
 
 from haloforge.train.model import ModelSize
@@ -25,6 +25,9 @@ def pass_memory(
     attention mask, as packed or padded rows do. `teacher` is that of distillation."""
     width = 2 if settings.dtype == "bf16" else 4
     layer = tokens * _layer_bytes(size, settings, width, mask_length)
+    # Eager attention keeps each score before its soft cap, and after the softmax in both types.
+    scores = size.eager_heads * tokens * (mask_length or tokens)
+    layer += scores * (4 + width + width * size.soft_cap)
     state = tokens * size.hidden * width
     kept = size.layers * (state if settings.gradient_checkpointing else layer)
     kept += tokens * mask_length  # the mask as booleans
@@ -36,7 +39,7 @@ def pass_memory(
         gradient = size.vocabulary * size.hidden * width
         logits = max(logits + gradient, 3 * gradient)
     at_output = tokens * size.hidden * 4 + 2 * state
-    at_mlp = 2 * tokens * size.intermediate * width + 2 * state
+    at_mlp = max(2 * tokens * size.intermediate * width, scores * (8 - width)) + 2 * state
     if settings.gradient_checkpointing:
         at_mlp += layer
     peak = kept + max(at_output + logits, at_mlp)
@@ -50,8 +53,8 @@ def _layer_bytes(size: ModelSize, settings: TrainSettings, width: int, mask_leng
     """What one layer keeps for each token. A value has `width` bytes."""
     hidden, inner, queries = size.hidden, size.intermediate, size.query_width or size.hidden
     normalized = size.norm_width or 2 * hidden
-    # With a mask, transformers repeats the keys and values for each query head.
-    keys = queries if mask_length else size.key_width or queries
+    # With a mask or in fp32, the keys and values are repeated for each query head.
+    keys = queries if mask_length or width == 4 else size.key_width or queries
     values = 2 * queries + 2 * keys + mask_length + 3 * inner
     if mask_length and size.attends_in_blocks:
         # The blocks' outputs are concatenated, and each keeps up to a quarter more keys and values.

@@ -19,7 +19,11 @@ from torch import Tensor
 from torch.nn.functional import pad
 from torch.utils.checkpoint import checkpoint
 from transformers import AttentionInterface, AttentionMaskInterface
-from transformers.integrations.sdpa_attention import sdpa_attention_forward
+from transformers.integrations.sdpa_attention import (
+    repeat_kv,
+    sdpa_attention_forward,
+    use_gqa_in_sdpa,
+)
 from transformers.masking_utils import sdpa_mask
 
 Indices = npt.NDArray[np.int64]
@@ -165,7 +169,25 @@ def _attend(
     *arguments: Any,
     **options: Any,
 ) -> Any:
-    sdpa = partial(sdpa_attention_forward, module, **options)
+    sdpa = partial(_sdpa, module, **options)
     if isinstance(attention_mask, _BlockMask) and not arguments:
         return attention_mask.attend(sdpa, query, key, value), None
     return sdpa(query, key, value, attention_mask, *arguments)
+
+
+def _sdpa(
+    module: Any,
+    query: Tensor,
+    key: Tensor,
+    value: Tensor,
+    mask: Any,
+    *arguments: Any,
+    **options: Any,
+) -> Any:
+    """On a GPU, only FlashAttention shares keys between heads, and it has no fp32. Without repeated
+    keys, PyTorch would fall back to a kernel that keeps all scores."""
+    if query.dtype == torch.float32 and not query.is_cpu and use_gqa_in_sdpa(mask, key, value):
+        groups = query.shape[1] // key.shape[1]
+        key = repeat_kv(key, groups)
+        value = repeat_kv(value, groups)
+    return sdpa_attention_forward(module, query, key, value, mask, *arguments, **options)

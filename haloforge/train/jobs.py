@@ -63,9 +63,8 @@ class MomentsJob:
         """Workers that were restarted have lost the state, and send nothing."""
         if resident is not None:
             send_moments(self.progress, resident.engine, self.steps)
-        torch.distributed.barrier()  # every rank must have taken the job before it is closed
-        if rank == 0:
-            ray.get(self.progress.finish.remote())
+        # A barrier of NCCL would spin on the GPUs, on which the engines are sampling now.
+        ray.get(self.progress.finish_rank.remote(rank, torch.distributed.get_world_size()))
 
 
 def send_moments(progress: Any, engine: Any, steps: int) -> None:

@@ -1,9 +1,10 @@
 """The model to train: a base with a new or existing LoRA adapter, or all of its weights."""
 
+import os
 import warnings
 from importlib.util import find_spec
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import torch
 from peft import LoraConfig, PeftModel, get_peft_model, prepare_model_for_kbit_training
@@ -12,6 +13,7 @@ from transformers import AutoModelForCausalLM, BitsAndBytesConfig, PretrainedCon
 
 from haloforge.errors import InputError, ResourceError, first_line
 from haloforge.model.architecture import causal_config, config_in, layer_configs
+from haloforge.process import has_expandable_segments
 from haloforge.schema import digest
 from haloforge.train.attention import may_attend_in_blocks
 from haloforge.train.prefixes import attention_window
@@ -26,7 +28,11 @@ def load_policy(
     the base with all weights trainable. An existing adapter is loaded in fp32, as it was saved."""
     causal_config(config_in(base_path), str(base_path))
     dtype = torch.bfloat16 if settings.dtype == "bf16" else torch.float32
-    options = {"quantization_config": _four_bits(dtype)} if settings.load_in_4bit else {}
+    options: dict[str, Any] = {}
+    if settings.load_in_4bit:
+        options["quantization_config"] = _four_bits(dtype)
+    elif settings.zero_stage < 3:
+        options["device_map"] = _own_gpu()
     base = AutoModelForCausalLM.from_pretrained(base_path, dtype=dtype, **options)
     base.config.use_cache = False
     if settings.load_in_4bit:
@@ -47,6 +53,18 @@ def load_policy(
         )
     torch.manual_seed(settings.seed)
     return _with_adapter(base, settings)
+
+
+def _own_gpu() -> dict[str, int] | None:
+    """A device map for the GPU that DeepSpeed will use, so that the host never holds the whole
+    base.
+
+    transformers then reserves the model's memory in one piece. Only expandable segments let a
+    resting trainer release that while its adapter stays.
+    """
+    if not (torch.cuda.is_available() and has_expandable_segments()):
+        return None
+    return {"": int(os.environ.get("LOCAL_RANK", 0))}
 
 
 def turn_off_dropout(model: torch.nn.Module) -> None:
@@ -97,6 +115,8 @@ class ModelSize(NamedTuple):
     window: int = 2**31
     """A row with more tokens needs an attention mask even if it is alone."""
     attends_in_blocks: bool = False
+    eager_heads: int = 0
+    """The number of attention heads, if the model has no fused kernel and keeps all scores."""
 
 
 _SIZES: dict[str, ModelSize] = {}
@@ -156,6 +176,7 @@ def _measure(
         soft_cap=bool(getattr(text, "final_logit_softcapping", None)),
         window=attention_window(config),
         attends_in_blocks=may_attend_in_blocks(base.config),
+        eager_heads=heads if base.config.get_text_config()._attn_implementation == "eager" else 0,
     )
 
 

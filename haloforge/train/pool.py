@@ -18,7 +18,7 @@ from ray.train.torch import TorchTrainer
 
 from haloforge.errors import HaloforgeError, InfraError, ResourceError, first_line
 from haloforge.model.architecture import causal_config, config_in
-from haloforge.process import cpu_worker_variables
+from haloforge.process import cpu_worker_variables, gpu_trainer_variables
 from haloforge.ray_internals import PlacementGroupCleanerCallback
 from haloforge.store.layout import OPTIMIZER
 from haloforge.train.controller import AbortWithoutProgress, NoRestartAfterEnd, run_worker
@@ -212,7 +212,7 @@ class _Run:
         self._storage = TemporaryDirectory(prefix="haloforge-ray-train-")
         self._errors: list[Exception] = []
         self._progress = start_progress(Path(self._storage.name))  # each job names its own folder
-        variables = {} if scaling.use_gpu else cpu_worker_variables()
+        variables = gpu_trainer_variables() if scaling.use_gpu else cpu_worker_variables()
         trainer = _Trainer(
             run_worker,
             train_loop_config={"progress": self._progress, "timeout_s": timeout_s},

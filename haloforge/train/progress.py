@@ -36,12 +36,14 @@ class Progress:
         self._jobs = self._starts = 0
         self._open_job: list[Any] = []
         self._for_workers, self._for_driver = asyncio.Event(), asyncio.Event()
+        self._finished_ranks: set[int] = set()
         self._never = asyncio.Event()
 
     def open(self, job: list[Any], folder: Path) -> None:
         """Gives the workers a job, whose files go to `folder`. `job` holds an object ref, so that
         this process need not import torch."""
         self._open_job, self._folder, self._jobs = job, folder, self._jobs + 1
+        self._finished_ranks.clear()
         self._for_workers.set()
 
     async def next_job(self, after: int) -> tuple[int, Any] | None:
@@ -86,6 +88,12 @@ class Progress:
         """All files of the open job are written."""
         self._open_job = []
         self._for_driver.set()
+
+    def finish_rank(self, rank: int, num_ranks: int) -> None:
+        """The open job is finished when all ranks have called this."""
+        self._finished_ranks.add(rank)
+        if len(self._finished_ranks) == num_ranks:
+            self.finish()
 
     async def wait(self, seconds: float) -> tuple[list[Event], bool]:
         """Waits at most this long for the job to finish. Returns what `take` does, and whether it

@@ -11,10 +11,12 @@ import torch
 from haloforge.model.places import on_this_node
 from haloforge.model.policy import Policy
 from haloforge.model.probe import Probe
+from haloforge.ray_internals import get_system_memory
 from haloforge.train.attention import BLOCK_TOKENS, may_attend_in_blocks
 from haloforge.train.batching import Batching
 from haloforge.train.distillation import load_teacher
 from haloforge.train.loss import rows_stay_apart, trees_are_exact
+from haloforge.train.offload import host_copies
 from haloforge.train.prefixes import attention_window
 from haloforge.train.settings import TrainSettings
 
@@ -78,12 +80,14 @@ class Resident:
     def rest(self) -> None:
         """Leaves the GPU to an engine: only the adapter and its optimizer stay there. The frozen
         weights are copied to the host once, as they never change. Not for ZeRO 3."""
-        teachers = () if self.teacher is None else self.teacher.parameters()
-        for weight in (*self.engine.module.parameters(), *teachers):
-            if not weight.requires_grad:
-                if weight not in self._on_host:
-                    self._on_host[weight] = weight.data.to("cpu", copy=True)
-                weight.data = self._on_host[weight]
+        if not self._on_host:
+            teachers = () if self.teacher is None else self.teacher.parameters()
+            weights = (*self.engine.module.parameters(), *teachers)
+            frozen = [weight for weight in weights if not weight.requires_grad]
+            copies = host_copies([weight.data for weight in frozen], get_system_memory())
+            self._on_host = dict(zip(frozen, copies, strict=True))
+        for weight, stored in self._on_host.items():
+            weight.data = stored
         _free_memory()
 
     def wake(self) -> None:

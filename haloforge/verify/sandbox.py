@@ -1,5 +1,6 @@
 """Sets the sandbox up for judging: with the compilers, and the runner of function tests."""
 
+import threading
 from importlib import import_module
 from typing import Self
 
@@ -8,6 +9,11 @@ from haloforge.schema import PERMISSIONS, Permission
 from haloforge.verify import toolchains
 from haloforge.verify.settings import VerifySettings
 
+PROJECTS_AT_ONCE = 2
+"""A project's tests are slow because they compute. More of them would only share the same core,
+and each may need gigabytes."""
+PROJECT_SLOTS = threading.Semaphore(PROJECTS_AT_ONCE)
+"""A verifier's process shares them between verdicts and the commands of episodes."""
 _NAMES = (
     "operations known encoding borrowed candidate handles references reading patches client "
     "collection tester unittest_tests forms"

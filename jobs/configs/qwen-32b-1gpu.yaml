@@ -3,7 +3,7 @@
 # train.load_in_4bit (pip install bitsandbytes) saves memory in the trainer, but not in the engine.
 # Not tested on GPUs. `halo-forge plan --config FILE` estimates what it needs.
 # Replace the bundled starter problems below with your own.
-# Needs an NVIDIA driver 580 or newer, 128 GB of memory and 70 GB of disk per node.
+# Needs an NVIDIA driver 580 or newer, 72 GB of memory and 70 GB of disk per node.
 # A cycle on H100s: 197 min plus trainer startup (computed, not measured).
 model: Qwen/Qwen2.5-Coder-32B-Instruct
 language: cpp

@@ -3,7 +3,7 @@
 # Not tested on GPUs. `halo-forge plan --config FILE` estimates what it needs.
 # Replace the bundled starter problems below with your own.
 # Needs an NVIDIA driver 580 or newer, 192 GB of memory and 70 GB of disk per node.
-# A cycle on H100s: 3 min plus trainer startup (computed, not measured).
+# A cycle on H100s: 2 min plus trainer startup (computed, not measured).
 model: Qwen/Qwen2.5-Coder-32B-Instruct
 language: cpp
 output: runs/qwen-32b-64gpu

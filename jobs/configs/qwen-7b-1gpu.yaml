@@ -2,7 +2,7 @@
 # Not tested on GPUs. `halo-forge plan --config FILE` estimates what it needs.
 # Replace the bundled starter problems below with your own.
 # Needs an NVIDIA driver 580 or newer, 64 GB of memory and 17 GB of disk per node.
-# A cycle on H100s: 12 min plus trainer startup (computed, not measured).
+# A cycle on H100s: 10 min plus trainer startup (computed, not measured).
 model: Qwen/Qwen2.5-Coder-7B-Instruct
 language: cpp
 output: runs/qwen-7b-1gpu

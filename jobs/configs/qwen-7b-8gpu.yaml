@@ -1,7 +1,7 @@
 # A 7B model on one node with eight GPUs. On each GPU, an engine and a trainer take turns.
 # Not tested on GPUs. `halo-forge plan --config FILE` estimates what it needs.
 # Replace the bundled starter problems below with your own.
-# Needs an NVIDIA driver 580 or newer, 388 GB of memory and 17 GB of disk per node.
+# Needs an NVIDIA driver 580 or newer, 321 GB of memory and 17 GB of disk per node.
 # A cycle on H100s: 2 min plus trainer startup (computed, not measured).
 model: Qwen/Qwen2.5-Coder-7B-Instruct
 language: cpp

@@ -43,9 +43,9 @@ class Allocations(TorchDispatchMode):
         return output
 
 
-def _cuda_dropout(values, rate, *_):
+def _cuda_dropout(values, p, *_, **__):
     """CUDA keeps a mask of bytes, and the CPU one of floats."""
-    return torch.native_dropout(values, rate, True)[0] if rate else values
+    return torch.native_dropout(values, p, True)[0] if p else values
 
 
 def _make_fake(model):

@@ -16,6 +16,7 @@ from haloforge.groups import judged_group, samples_of
 from haloforge.placement import Fleet
 from haloforge.schema import Problem, digest
 from haloforge.verify.own_sources import OwnSource
+from haloforge.verify.sandbox import PROJECT_SLOTS
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import ATTEMPTS, Verifier
 from haloforge.verify.workers.stored import session_folder
@@ -24,9 +25,6 @@ from haloforge.verify.workers.stored import session_folder
 # some that finish together would already start another actor.
 IN_FLIGHT = 8
 PATIENCE_S = 2.0
-PROJECTS_AT_ONCE = 2
-"""A project's tests are slow because they compute. More of them would only share the same core,
-and each may need gigabytes."""
 # The share of busy slots above which the pool grows by an actor, and below which it shrinks: never,
 # since an idle actor costs nothing, and a new one three seconds of a core.
 GROW, SHRINK = 0.75, -1.0
@@ -82,7 +80,6 @@ class VerifierActor:
     ) -> None:
         self.verifier = Verifier(settings, problems, own)
         self._turn = threading.Semaphore()
-        self._projects = threading.Semaphore(PROJECTS_AT_ONCE)
         self._stage = stage
         self._marks = session_folder()
         self._actor = ray.get_runtime_context().get_actor_id() or ""
@@ -122,7 +119,7 @@ class VerifierActor:
         if died >= ATTEMPTS:
             return self.verifier.give_up(row, f"{died} verifiers died while they judged it")
         is_project = self.verifier.problem_of(row).project
-        room = self._projects if is_project else contextlib.nullcontext()
+        room = PROJECT_SLOTS if is_project else contextlib.nullcontext()
         with room, self._turn_of(suspect=died > 0):
             with mark.open("a") as file:
                 file.write("x")

@@ -19,7 +19,7 @@ from haloforge.sandbox.places import PYTHON
 from haloforge.sandbox.process import RunResult
 from haloforge.verify.edits.draft import MAX_FILES, Changes
 from haloforge.verify.judges.judgement import last_words
-from haloforge.verify.sandbox import Sandbox
+from haloforge.verify.sandbox import PROJECT_SLOTS, Sandbox
 from haloforge.verify.storage.trees import packed
 from haloforge.verify.workspace import collect
 from haloforge.verify.workspace.collect import PROJECT, fingerprint
@@ -80,7 +80,10 @@ class Workspace:
     def run(self, command: str) -> RunResult:
         """Runs a command in a new shell. Its standard error is part of the result's `stdout`.
         Raises WorkspaceFullError in the tier that cannot refuse a write beyond the limit."""
-        result = self._run(("bash", "-c", _SHELL), command.encode(errors="replace"), self._limits)
+        with PROJECT_SLOTS:  # the wait does not count against the command's time
+            result = self._run(
+                ("bash", "-c", _SHELL), command.encode(errors="replace"), self._limits
+            )
         if self._owner.exceeds_disk():
             raise WorkspaceFullError
         return result

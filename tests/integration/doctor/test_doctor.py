@@ -66,6 +66,14 @@ def test_training_is_tried_in_processes_of_its_own(tiny_model, tmp_path):
     assert checks(done)["train: steps"]["found"].endswith("nothing was learned")
 
 
+def test_short_cycles_are_tried_at_their_full_length(tiny_model, tmp_path):
+    words = ("--json", "--part", "steps", "--set", f"model={tiny_model}")
+    done = doctor(*words, "--set", "rollout.engine=transformers", cwd=tmp_path)
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert "2,048 tokens" in checks(done)["steps: longest row 2"]["found"]
+    assert checks(done)["steps: engines continue 2"]["status"] == "ok"
+
+
 def test_a_ray_with_a_right_a_wrong_and_no_token(tmp_path):
     """With the right one cluster/test_on_a_cluster.py gives the address of the cluster itself."""
     with ray_head() as head:

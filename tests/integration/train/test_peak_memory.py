@@ -28,6 +28,8 @@ CASES = {
     "recipe, packed": (QWEN3, RECOMPUTE | RECIPE, [[8192, 8192]], None),
     "Qwen3 without dropout": (QWEN3, KEEP | RECIPE, [[2048, 2048]] * 2, None),
     "Llama, one row": ({"model_type": "llama"}, KEEP, [[2048]], None),
+    "eager attention": ({"model_type": "gemma2"}, RECOMPUTE, [[8192]], None),
+    "eager attention, kept": ({"model_type": "gemma2"}, KEEP, [[2048, 2048]], None),
     "Gemma with a soft cap": (GEMMA, RECOMPUTE, [[2048, 2048]], None),
 }
 

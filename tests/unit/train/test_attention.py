@@ -1,12 +1,15 @@
 """Attention in blocks gives the gradients of separate rows, and computes little else."""
 
 from itertools import chain
+from types import SimpleNamespace
+from unittest.mock import patch
 
 import numpy as np
 import pytest
 import torch
+from transformers import AttentionInterface
 
-from haloforge.train.attention import Layout
+from haloforge.train.attention import Layout, attending
 from haloforge.train.batching import Batching, Flat, sequence_tokens
 from haloforge.train.examples import encode_rows
 from haloforge.train.loss import trees_are_exact
@@ -76,3 +79,11 @@ def test_workers_are_balanced_by_attention_too(block_tokens):
     rows = [np.full(size, n, np.int32) for n, size in enumerate([8000] + [1000] * 16)]
     first, _ = laid_out(in_memory(rows), model_of("llama").config, 2, 16384, block_tokens)
     assert [*chain(*chain(*first))] == [0]
+
+
+@pytest.mark.parametrize(("dtype", "key_heads"), [(torch.float32, 8), (torch.bfloat16, 2)])
+def test_an_accelerator_gets_shared_keys_only_if_flash_attention_takes_them(dtype, key_heads):
+    query, key = (torch.empty(1, heads, 9, 16, dtype=dtype, device="meta") for heads in (8, 2))
+    with patch("torch.nn.functional.scaled_dot_product_attention") as kernel, attending(None):
+        AttentionInterface()["sdpa"](SimpleNamespace(num_key_value_groups=4), query, key, key, None)
+    assert [each.shape[1] for each in kernel.call_args.args] == [8, key_heads, key_heads]

@@ -1,0 +1,66 @@
+"""`doctor --part steps`: two short cycles at the full size of a run's settings.
+
+The engines have their real KV cache, and wake beside a trainer that stays. Each trainer gets a row
+of `train.max_length` tokens, and a partial rollout waits through each training.
+"""
+
+from contextlib import ExitStack, suppress
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from haloforge.config import Settings
+from haloforge.doctor.finding import Finding, StepFailedError, Steps, require
+from haloforge.model.policy import Policy
+from haloforge.rollout.engine import Prompt
+from haloforge.rollout.pool import call
+from haloforge.rollout.settings import Sampling
+from haloforge.runtime.session import Session
+from haloforge.runtime.staying import staying_workers
+from haloforge.runtime.update import update_policy
+from haloforge.train.probe import probe_tokens
+from haloforge.train.record import Record
+
+_SAMPLING = Sampling(temperature=1.0, top_p=1.0, max_tokens=64, stop_at_fence=False, logprobs=True)
+
+
+def prove_short_cycles(settings: Settings) -> list[Finding]:
+    """Stops at the first step that fails."""
+    raft = settings.raft.model_copy(update={"problems_per_cycle": 1})
+    steps = Steps("steps")
+    with suppress(StepFailedError), ExitStack() as stack:
+        folder = Path(stack.enter_context(TemporaryDirectory(prefix="haloforge-doctor-")))
+        with steps.step("engines start") as notes:
+            session = stack.enter_context(Session(settings.model_copy(update={"raft": raft})))
+            stack.enter_context(staying_workers(session, samples=1))
+            policy = session.policy(None)
+            pool = session.engines(policy)
+            pool.resume(version=0)
+            notes.append(f"{len(pool.engines)} x {pool.kind}")
+        for number in (1, 2):
+            policy = _cycle(steps, session, policy, number, folder / f"policy-{number}")
+    return steps.findings
+
+
+def _cycle(steps: Steps, session: Session, policy: Policy, number: int, target: Path) -> Policy:
+    text = probe_tokens(session.tokenizer(policy.base))
+    with steps.step(f"interruption {number}") as notes:
+        pool = session.engines(policy)
+        requests = [each.generate.remote(Prompt(text), _SAMPLING, None) for each in pool.engines]
+        pool.pause()
+        notes.append("the engines have paused")
+    with steps.step(f"longest row {number}") as notes:
+        length = session.settings.train.max_length
+        row = Record((text * length)[:length], mask=[False] + [True] * (length - 1))
+        rows = [row] * session.placement.trainers
+        one_step = session.settings.train.model_copy(update={"epochs": 1, "batch_size": len(rows)})
+        trained = update_policy(session, policy, rows, target, one_step, "doctor", target.name)
+        notes.append(f"each trainer made a step on {length:,} tokens")
+    with steps.step(f"engines continue {number}") as notes:
+        require(session.engines(trained) is pool, "they had to be restarted")
+        pool.resume(version=number)
+        replies = call(requests, "an engine did not answer")
+        notes.append(f"{sum(each['num_tokens'] for each in replies)} tokens")
+        assert session.trainer_pool is not None
+        is_kept = session.trainer_pool.is_running or not session.placement.trainers_stay
+        require(is_kept, "the trainers had to end, since the engines lacked memory")
+    return trained

@@ -1,0 +1,46 @@
+"""Keeps the frozen weights of a resting trainer on the host."""
+
+import mmap
+from collections.abc import Sequence
+from tempfile import TemporaryFile
+
+import torch
+from torch import Tensor
+
+from haloforge.errors import ResourceError
+from haloforge.store.cache import cache_folder
+
+_HOST_FILLS = 0.6
+
+
+def offloads_to_disk(weight_bytes: float, node_bytes: float) -> bool:
+    """Whether a node is too small for these weights beside those of a sleeping engine."""
+    return 2 * weight_bytes > _HOST_FILLS * node_bytes
+
+
+def host_copies(weights: Sequence[Tensor], node_bytes: float) -> list[Tensor]:
+    """Copies in memory or, on a small node, in a mapped file whose pages the kernel can drop. The
+    file has no name, so it ends with the process. Raises ResourceError if it cannot be written."""
+    size = sum(weight.nbytes for weight in weights)
+    if not offloads_to_disk(size, node_bytes):
+        return [weight.to("cpu", copy=True) for weight in weights]
+    folder = cache_folder()
+    offsets = []
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+        with TemporaryFile(dir=folder) as file:
+            for weight in weights:
+                offsets.append(file.tell())
+                file.write(weight.cpu().reshape(-1).view(torch.uint8).numpy().data)
+                file.write(bytes(-file.tell() % mmap.PAGESIZE))
+            file.flush()
+            mapped = torch.frombuffer(mmap.mmap(file.fileno(), 0), dtype=torch.uint8)
+    except OSError as error:
+        raise ResourceError(
+            f"{folder}: {error.strerror}; a resting trainer needs {size / 2**30:.0f} GB there, or "
+            "in the folder that HALOFORGE_CACHE names"
+        ) from None
+    return [
+        mapped[offset : offset + weight.nbytes].view(weight.dtype).view(weight.shape)
+        for offset, weight in zip(offsets, weights, strict=True)
+    ]
