@@ -157,7 +157,7 @@ perf: $(TOOLS) sandbox model
 	$(BIN)/python -m tests.perf.run
 
 # RAFT into object storage that refuses what is sent; then on two Ray nodes, each run killed at a
-# random moment in a random part; then short cycles, once for each of five parts.
+# random moment in a random part; then short cycles, once for each of five parts, and partial rollouts.
 RUNS ?= 20
 chaos: $(TOOLS) sandbox model
 	$(BIN)/python -m tests.tools.refused_storage

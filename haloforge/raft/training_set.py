@@ -66,6 +66,7 @@ TRAINED_SCHEMA = pa.schema(
 _READ = ["problem_id", "completion", "weight", "token_ids", "logprobs", "answer", "feedback"]
 _READ += ["prompt_ids", "messages", "loss_mask", "cycle", "policy_versions"]
 _GROUP_ROWS = 1024
+_PYTHON_ROWS = 32  # converted at a time; a whole group of long samples would take seconds
 _HELD_GROUPS = 8
 _MOST_BUCKETS = 128
 
@@ -94,7 +95,8 @@ class TrainingSet(LazyRows[dict[str, Any]]):
         self._system = system
         self._tokenizer = tokenizer
         self._group: int | None = None
-        self._rows: list[dict[str, Any]] = []
+        self._table = TRAINED_SCHEMA.empty_table()
+        self._rows: dict[int, dict[str, Any]] = {}
         self._batches: dict[str, int] = {}
         if steps:
             present = set(self._file.read(["problem_id"])["problem_id"].to_pylist())
@@ -127,9 +129,11 @@ class TrainingSet(LazyRows[dict[str, Any]]):
         # All groups but the last are as large as the first.
         group, place = divmod(index, self._file.metadata.row_group(0).num_rows)
         if group != self._group:
-            self._rows = with_all_columns(self._file.read_row_group(group, _READ)).to_pylist()
+            self._table = with_all_columns(self._file.read_row_group(group, _READ))
             self._group = group
-        row = self._rows[place]
+        if index not in self._rows:
+            self._rows = dict(enumerate(self._table.slice(place, _PYTHON_ROWS).to_pylist(), index))
+        row = self._rows[index]
         problem = self._problems[row["problem_id"]]
         if row["feedback"] is not None:
             problem = asked_again(problem, row["answer"], row["feedback"])
@@ -167,7 +171,7 @@ class TrainingSet(LazyRows[dict[str, Any]]):
 
 def _num_stale(versions: list[int], cycle: int) -> int:
     """The number of tokens before the first one of the policy that `cycle` trains."""
-    return next((at for at, version in enumerate(versions) if version == cycle - 1), len(versions))
+    return versions.index(cycle - 1) if cycle - 1 in versions else len(versions)
 
 
 def with_all_columns(rows: pa.Table) -> pa.Table:

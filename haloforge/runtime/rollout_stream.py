@@ -4,7 +4,6 @@ ends."""
 from collections import deque
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
-from math import inf
 from operator import attrgetter
 from typing import Any, NamedTuple
 
@@ -26,6 +25,8 @@ from haloforge.store.reader import PER_TOKEN
 from haloforge.store.shards import Judged
 from haloforge.verify.workers.pool import VerifierDispatch
 from haloforge.verify.workers.stage import IN_FLIGHT, VerifierActor
+
+_MAX_IN_ENGINE = 4096  # waiting requests must leave the actor room for the call that resumes them
 
 
 @dataclass
@@ -99,6 +100,7 @@ class RolloutStream:
         # On average, a running completion has half of its final length.
         per_engine = min(self.pool.max_num_seqs, 2 * self.pool.cache.sequences)
         running = self._engines.num_in_flight + len(self._unsent_completions)
+        running += len(self._verifiers.waiting)  # so that engines wait for slow verifiers
         return running < per_engine * len(self.pool.engines) and not self._unsent_episodes
 
     def submit(self, problem: Problem, requests: Requests, numbers: list[int]) -> None:
@@ -128,7 +130,8 @@ class RolloutStream:
         self._engines.cancel()
 
     def _collect_completions(self) -> None:
-        for request, row in self._engines.advance(self._unsent_completions, inf, patience_s=0):
+        window = _MAX_IN_ENGINE * len(self.pool.engines)
+        for request, row in self._engines.advance(self._unsent_completions, window, patience_s=0):
             request.sample |= row
             request.sample["prompt_ids"] = request.prompt.token_ids
             request.sample["sampling"] = self._one_turn.model_dump_json()

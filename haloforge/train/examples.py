@@ -68,7 +68,7 @@ class Examples:
     """If the rows name their batches: those with the same number are in one step."""
     prefixes: Keys | None = None
     num_stale: npt.NDArray[np.int32] | None = None
-    """As in `Record`, for each row."""
+    """As in `Record`, for each row. It is None if no token is stale."""
 
     def __len__(self) -> int:
         return len(self.length)
@@ -85,17 +85,6 @@ class Examples:
         if found is None:
             return np.full(self.num_trained[index], np.nan, np.float32)
         return np.asarray(found.to_numpy(zero_copy_only=False))
-
-    @property
-    def has_stale_tokens(self) -> bool:
-        return self.num_stale is not None and bool(self.num_stale.any())
-
-    def current_logprobs(self, index: int) -> npt.NDArray[np.float32]:
-        """As `logprobs`, with NaN for the tokens of earlier policies."""
-        logprobs = self.logprobs(index).copy()
-        if self.num_stale is not None:
-            logprobs[: self.num_stale[index]] = np.nan
-        return logprobs
 
     def lengths(self) -> Sequence[int]:
         """Number of tokens of each row."""
@@ -268,11 +257,13 @@ def _index(encoded: Sequence[tuple[_Index, Any]]) -> Examples:
     rows = pa.concat_tables(tables)
     if faults := rows["fault"].drop_null():
         raise InputError(faults[0].as_py())
-    numbers = ("block", "offset", "length", "num_trained", "weight", "num_stale")
+    numbers = ("block", "offset", "length", "num_trained", "weight")
+    num_stale = rows["num_stale"].to_numpy()
     return Examples(
         blocks=tuple(block for _, block in encoded),
         digest=hashlib.sha256(rows["digest"].to_numpy().tobytes()).hexdigest(),
         batch=None if rows["batch"].null_count else rows["batch"].to_numpy(),
         prefixes=stacked(each.as_py() for each in rows["prefix"]),
+        num_stale=num_stale if num_stale.any() else None,
         **{name: rows[name].to_numpy() for name in numbers},
     )

@@ -51,17 +51,25 @@ def sampled_ratio(
     sums = torch.zeros(3, dtype=torch.float64, device=device)  # of ratios to the power of 0, 1, 2
     for rows, own in logprobs:
         if rows:
-            engines = np.concatenate([examples.current_logprobs(row) for row in rows])
+            engines = np.concatenate([_current_logprobs(examples, row) for row in rows])
             ratio = (own - torch.from_numpy(engines).to(device)).exp().clamp(max=_OUTLIER).double()
             ratio = ratio[~ratio.isnan()]
             sums += torch.stack([(ratio**power).sum() for power in range(3)])
     torch.distributed.all_reduce(sums)
     number, total, squares = sums.tolist()
-    if number < (_MIN_CURRENT if examples.has_stale_tokens else 1):
+    if number < (1 if examples.num_stale is None else _MIN_CURRENT):
         return None
     mean = total / number
     std = max(0.0, squares / number - mean**2) ** 0.5
     return {"mean": mean, "std": std} if older else _checked(mean, std)
+
+
+def _current_logprobs(examples: Examples, row: int) -> npt.NDArray[np.float32]:
+    """The engine's log-probabilities, with NaN for the tokens of earlier policies."""
+    logprobs = examples.logprobs(row).copy()
+    if examples.num_stale is not None:
+        logprobs[: examples.num_stale[row]] = np.nan
+    return logprobs
 
 
 def _checked(mean: float, std: float) -> dict[str, float]:

@@ -71,7 +71,7 @@ class RowReader:
         device, older = self.resident.engine.device, older or self.settings.load_in_4bit
         if plan.num_steps == 1:
             return OnPolicy(self.examples, device, older)
-        if objective.by_token and not (older or self.examples.has_stale_tokens):
+        if objective.by_token and not older and self.examples.num_stale is None:
             ratio = self.engine_ratio(objective.temperature, older=True)  # all are checked below
             if ratio and max(abs(ratio["mean"] - 1), ratio["std"]) <= NEARLY_EQUAL:
                 return Drawn(self.examples, device, ratio)

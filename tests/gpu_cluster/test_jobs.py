@@ -11,6 +11,7 @@ from haloforge.store.remote import run_folder
 from haloforge.store.shards import read_judged
 from tests.support.boxes import processes_with
 from tests.support.episodes import is_fixed, sabotage
+from tests.support.partial import checked_samples
 from tests.support.patches import ROW
 from tests.support.processes import family
 from tests.support.runs import jsonl, sample_ids
@@ -80,6 +81,26 @@ def test_grpo_in_object_storage_loses_a_node_and_is_benchmarked(
     assert gpus_of(cluster, "engine loads") == {f"{node}:0": 1 for node in nodes}
     result = read_result(tmp_path / "benchmark")
     assert result.complete and 0 < result.measures["pass@1"].mean < 1
+
+
+def test_partial_rollouts_wait_in_sleeping_engines_and_lose_a_node(
+    cluster, drafting_model, tmp_path, store
+):
+    output = f"s3://{BUCKET}/partial"
+    words = "--config", "jobs/grpo.yaml", "--model", drafting_model, "--output", output
+    words += "--prompts", problems(tmp_path / "train.jsonl", "12" * 10)
+    words += "--cycles", 5, "--problems-per-cycle", 4
+    nodes = cluster.resize(1, 1)
+    job = cluster.submit(
+        "raft", *words, settings=["raft.max_staleness=2", "rollout.max_num_seqs=8"]
+    )
+    job.wait_for(lambda: len(cluster.events("trainer trains")) == 6)
+    cluster.kill_node(nodes[0])
+    assert gpus_of(cluster, "engine sleeps") == {f"{node}:0": 3 for node in nodes}
+    assert "1 GPU node lost" in job.finish()
+    run = run_folder(output)
+    assert any(record["rollouts"]["max_age"] for record in checked_cycles(cluster, run))
+    checked_samples(run, cycles=5, groups=4, group_size=8, max_staleness=2)
 
 
 def test_the_cpp_recipe_keeps_its_colocated_trainers_through_long_cycles(

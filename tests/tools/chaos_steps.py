@@ -2,6 +2,7 @@
 
 `python -m tests.tools.chaos_steps [PART ...]` makes one run for each part. It exits with 1 if a
 run lost or repeated a sample or an optimizer step, or sampled from another policy than its last.
+A part that begins with `partial-` is killed in a run with partial rollouts.
 """
 
 import json
@@ -10,6 +11,8 @@ import sys
 import tempfile
 import time
 import traceback
+from contextlib import suppress
+from functools import cached_property
 from itertools import product
 from pathlib import Path
 
@@ -19,15 +22,18 @@ import yaml
 
 from haloforge.model.adapter import read_info
 from haloforge.model.policy import resolve_policy
-from haloforge.store.layout import OPTIMIZER, STATISTICS, TRAINED, CycleFolder, RunFolder
+from haloforge.store.layout import OPTIMIZER, QUEUE, STATISTICS, TRAINED, CycleFolder, RunFolder
+from haloforge.store.reader import GoneError
 from tests.support.builders.tiny import make_tiny_model
 from tests.support.isolation import isolated
 from tests.support.ledger import Ledger, committed
+from tests.support.partial import checked_samples, samples_in
 from tests.support.processes import wait_until
 from tests.tools.chaos import FAILURES, PROCESSES, TIMEOUT_S, Chaos, parts_on, processes, two_nodes
 
 PROBLEMS, SAMPLES, CYCLES = 4, 4, 8
 PARTS = ("trainer", "node", "driver", "verifier", "engine")
+PARTS += ("partial-engine", "partial-trainer", "partial-driver")
 
 
 class ShortCycles(Chaos):
@@ -69,12 +75,7 @@ class ShortCycles(Chaos):
             stored = [
                 json.loads(text) for _, rows in committed(self.run, cycle.number) for text in rows
             ]
-            names = {sample["problem_id"] for sample, _ in stored}
-            keys = sorted((sample["problem_id"], sample["index"]) for sample, _ in stored)
-            assert keys == sorted(product(names, range(SAMPLES))), f"{cycle}: {keys}"
-            assert {sample["policy"] for sample, _ in stored} == {policy}, (
-                f"{cycle}: another policy"
-            )
+            self.check_samples(cycle, stored, policy)
             trained = pq.read_table(cycle.samples / TRAINED)["sample_id"].to_pylist()
             assert sorted(trained) == _with_advantage(stored), f"{cycle}: trained on {trained}"
             if trained:
@@ -85,6 +86,39 @@ class ShortCycles(Chaos):
         assert json.loads(index.read_text())["steps"] == steps > CYCLES // 2
         records = json.loads((self.run / STATISTICS).read_text())
         assert [record["cycle"] for record in records] == [*range(1, CYCLES + 1)]
+
+    def check_samples(self, cycle, stored, policy):
+        names = {sample["problem_id"] for sample, _ in stored}
+        keys = sorted((sample["problem_id"], sample["index"]) for sample, _ in stored)
+        assert keys == sorted(product(names, range(SAMPLES))), f"{cycle}: {keys}"
+        assert {sample["policy"] for sample, _ in stored} == {policy}, f"{cycle}: another policy"
+
+
+class PartialRollouts(ShortCycles):
+    def __init__(self, folder, model):
+        super().__init__(folder, model)
+        settings = yaml.safe_load(self.config.read_text())
+        settings["raft"]["max_staleness"] = 2
+        self.config.write_text(yaml.safe_dump(settings))
+        self._queued = []
+
+    def kill_part(self, part, draw, cluster):
+        when = super().kill_part(part.removeprefix("partial-"), draw, cluster)
+        for folder in (self.run / QUEUE).glob("[0-9]*"):
+            with suppress(FileNotFoundError, GoneError):  # a driver that lives deletes old ones
+                self._queued += samples_in(folder)
+        return when
+
+    @cached_property
+    def _samples(self):
+        return checked_samples(
+            self.run, cycles=CYCLES, groups=PROBLEMS, group_size=SAMPLES, max_staleness=2
+        )
+
+    def check_samples(self, cycle, stored, policy):
+        assert self._queued
+        for row in self._queued:
+            assert self._samples[row["sample_id"]]["token_ids"] == row["token_ids"], "it was lost"
 
 
 def _with_advantage(stored):
@@ -103,7 +137,8 @@ def main(*parts):
         model = make_tiny_model(Path(folder) / "tiny")
         for number, part in enumerate(parts or PARTS):
             began, place = time.monotonic(), Path(folder) / str(number)
-            chaos = ShortCycles(place / "killed", model)
+            kind = PartialRollouts if part.startswith("partial-") else ShortCycles
+            chaos = kind(place / "killed", model)
             try:
                 with Ledger(chaos.run, place / "ledger.jsonl") as ledger:
                     chaos.start(cluster.address)

@@ -36,8 +36,9 @@ from haloforge.store.layout import CycleFolder
 from haloforge.store.shards import Judged, ShardWriter
 from haloforge.verify.workers.pool import NoVerifierError
 
-_POLL_S = 0.05
+_POLL_S = 0.1
 _CHECK_S = 2.0
+_MAX_EMPTY_POOLS = 3
 
 
 class PartialSampler(CycleSampler):
@@ -49,10 +50,11 @@ class PartialSampler(CycleSampler):
         self._folder = QueueFolder(run.output)
         self._size = run.rules.problems_in_cycle(len(run.problems))
         self._batch = lru_cache(2 * run.rules.max_staleness + 2)(self._problems_by_id)
-        self._queue = self._empty_queue(cycle=0)
+        self._queue = self._empty_queue(cycle=0)  # until the first cycle restores it
         self._stream: RolloutStream | None = None
         self._version = 0
         self._known_restarts = 0
+        self._empty_pools = 0
 
     def policy(self, cycle: int) -> Policy:
         return self.policies.of(cycle - 1)
@@ -98,7 +100,9 @@ class PartialSampler(CycleSampler):
             stop.set()
 
     def close(self) -> None:
-        if self._stream and self._queue.groups:
+        if not self._queue.groups:
+            self._folder.delete_before(self._queue.cycle + 1)
+        elif self._stream:
             self._stream.close()
 
     @property
@@ -181,7 +185,13 @@ class PartialSampler(CycleSampler):
         try:
             for judged in stream.advance():
                 self._add(judged, shards)
+                self._empty_pools = 0
         except NoVerifierError:
+            self._empty_pools += 1
+            if self._empty_pools >= _MAX_EMPTY_POOLS:
+                raise InfraError(
+                    f"{self._title} stopped: no node has room for a verifier"
+                ) from None
             self._session.report.say(f"{self._title}: no verifier is left, so new ones start")
             assert self._session.verifier_pool is not None
             self._session.verifier_pool.stop()

@@ -7,6 +7,11 @@ the difference.
 import pytest
 import yaml
 
+from haloforge.config import load_settings
+from haloforge.errors import InputError
+from haloforge.model.bases import resolve_base
+from haloforge.rollout.engine import EngineSpec
+from haloforge.rollout.vllm_engine import engine_arguments
 from tests.support.fakes.machines import MACHINES, options
 from tests.support.paths import FIXTURES
 
@@ -21,3 +26,12 @@ def test_the_options_are_those_on_file(name):
 if __name__ == "__main__":
     for name, machine in MACHINES.items():
         (GOLDEN / f"{name}.yaml").write_text(yaml.safe_dump(options(machine), sort_keys=False))
+
+
+def test_further_arguments_replace_defaults_but_no_setting(tiny_model):
+    given = ["rollout.engine_kwargs={block_size: 64}", "rollout.engine_kwargs.kv_offloading_size=8"]
+    spec = EngineSpec(resolve_base(str(tiny_model)), load_settings(assignments=given).rollout, ())
+    arguments = engine_arguments(spec, on_cpu=True)
+    assert (arguments["block_size"], arguments["kv_offloading_size"]) == (64, 8)
+    with pytest.raises(InputError, match=r"set rollout\.max_model_len instead"):
+        load_settings(assignments=["rollout.engine_kwargs.max_model_len=9"])

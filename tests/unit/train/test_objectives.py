@@ -1,5 +1,6 @@
 """Each objective does as its paper and TRL have it, on the same tokens and log-probabilities."""
 
+import math
 from collections import defaultdict
 from math import log
 from types import SimpleNamespace
@@ -32,6 +33,7 @@ from haloforge.train.loss import (
 from haloforge.train.model import turn_off_dropout
 from haloforge.train.objectives import OBJECTIVES, BatchSize, find_objective
 from haloforge.train.reading import RowReader
+from haloforge.train.record import SampledRow
 from haloforge.train.settings import TrainSettings
 from haloforge.verify.settings import VerifySettings
 from tests.support.builders.adapters import random_adapter
@@ -44,6 +46,8 @@ TEMPERATURE, MAX_TOKENS = 0.7, 40
 
 class Samples:
     """Four answers of random tokens behind prompts of random length, with their advantages."""
+
+    num_stale = None
 
     def __init__(self):
         torch.manual_seed(0)  # for the noise that tests add
@@ -331,9 +335,29 @@ def test_one_token_that_is_far_off_does_not_stop_the_run(compare, one_worker):
     own = torch.full((1000,), -1.0)
     engines = own.numpy().copy()
     engines[7] -= 9
-    examples = SimpleNamespace(num_trained=np.array([1000]), logprobs=lambda row: engines)
+    examples = SimpleNamespace(
+        num_trained=np.array([1000]), logprobs=lambda row: engines, num_stale=None
+    )
     found = compare(examples, [([0], own)], torch.device("cpu"))
     assert getattr(found, "ratio", found)["std"] < 0.1
+
+
+def test_stale_tokens_are_weighted_and_current_ones_are_still_checked(tiny_model, one_worker):
+    def references(num_stale):
+        # The first token was forced, so it has no loss.
+        logprobs = [math.nan] + [-1 + log(2)] * 50 + [-1.0] * 50
+        row = SampledRow([9] * 101, [5], logprobs, num_stale=num_stale)
+        examples, _ = encode_rows([row], tiny_model, 512)
+        own = torch.full((100,), -1.0)
+        one_step = OnPolicy(examples, own.device)
+        one_step.add([0], own)
+        assert one_step.compare() == {"mean": 1, "std": 0}
+        return one_step, Reference(examples, [([0], own)], own.device)
+
+    for reference in references(num_stale=51):
+        assert reference.of([0])[1].tolist() == pytest.approx([0.5] * 50 + [1] * 50)
+    with pytest.raises(InfraError, match="the engines had another policy"):
+        references(num_stale=20)
 
 
 def test_dropout_that_is_no_module_is_turned_off_too():
