@@ -12,7 +12,8 @@ the selection are real. Only the model is replaced, by a roofline of Qwen3-4B on
 - Training takes four forward passes on the same GPUs. Sleeping and loading a policy are free.
 
 Simulated time runs SPEED times as fast as the clock. The driver's real work is not sped up, so a
-higher SPEED, or a busy machine, counts against short steps.
+higher SPEED, or a busy machine, counts against short steps. The first synchronous cycle also
+starts the processes of Ray Data, so leave it out of a comparison.
 """
 
 import asyncio
@@ -29,6 +30,7 @@ import numpy as np
 import ray
 
 from haloforge.config import load_settings
+from haloforge.console.quiet import quiet_ray_data
 from haloforge.placement import Fleet
 from haloforge.raft import phases
 from haloforge.raft.cycle import raft
@@ -189,5 +191,6 @@ def simulate(folder, gpus, max_staleness, cycles, speed=1):
 if __name__ == "__main__":
     with isolated(), tempfile.TemporaryDirectory() as scratch:
         ray.init("local", include_dashboard=False, log_to_driver=False, num_cpus=2)
+        quiet_ray_data()
         print(json.dumps(simulate(Path(scratch), *map(int, sys.argv[1:]))))
         ray.shutdown()
