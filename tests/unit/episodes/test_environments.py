@@ -1,5 +1,8 @@
 """What a model sees in each environment, what is judged, and why an episode ends."""
 
+from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import ExitStack
+
 import pytest
 
 from haloforge.config import load_settings
@@ -7,6 +10,7 @@ from haloforge.episodes.episode import BrokenEnvironmentError
 from haloforge.errors import InputError
 from haloforge.rollout.custom import find_environment
 from haloforge.schema.sample import EndReason
+from haloforge.verify.sandbox import PROJECT_SLOTS, PROJECTS_AT_ONCE
 from tests.support.episodes import DONE, LOOK, RIGHT, episode_of
 from tests.support.patches import BUGGY, FIX, ROW, SOURCE
 from tests.support.paths import ROOT
@@ -110,3 +114,13 @@ def test_mistakes_in_a_custom_environment_are_named(tmp_path):
 def test_settings_that_would_have_no_effect_are_refused(given):
     with pytest.raises(InputError, match=r"rollout\.max_turns above 1"):
         load_settings(None, None, given)
+
+
+def test_a_command_waits_for_a_slot_of_its_verifier():
+    with episode_of() as episode, ThreadPoolExecutor() as threads:
+        with ExitStack() as others:
+            for _ in range(PROJECTS_AT_ONCE):
+                others.enter_context(PROJECT_SLOTS)
+            command = threads.submit(episode.run, "echo now")
+            assert wait([command], timeout=0.5).not_done
+        assert command.result() == "Exit status: 0\nnow"

@@ -29,6 +29,7 @@ class Machine:
         self.lost = {LOST}
         pool = SimpleNamespace(
             engines=[None],
+            policy=POLICY,
             max_num_seqs=4,
             note_first_token=lambda: None,
             new_restarts=lambda: 0,
@@ -62,7 +63,7 @@ class Machine:
             draw = sampling.Draw(POLICY, PROBLEMS, *options)
             repairing.repair_and_judge(self.session, draw, attempts)
 
-    def judged(self, verify, fleet, sampled, *others):
+    def judged(self, verify, fleet, sampled, *others, **named):
         numbers, requests = sampled
         for number in numbers.tolist():
             if not self.left:
