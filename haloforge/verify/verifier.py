@@ -316,6 +316,6 @@ def _completed(judgement: Judgement, trial: Trial) -> Judgement:
     return replace(judgement, patch=trial.patch)
 
 
-def _clip(text: str, size: int = DIAGNOSTICS_BYTES) -> str:
-    """The first `size` bytes of `text` in UTF-8."""
-    return text.encode(errors="replace")[:size].decode(errors="ignore")
+def _clip(text: str, size: int | None = None) -> str:
+    """The first `size` bytes of `text` in UTF-8, by default as many as a verdict holds."""
+    return text.encode(errors="replace")[: size or DIAGNOSTICS_BYTES].decode(errors="ignore")

@@ -45,6 +45,8 @@ class SleepingEngine:
             "finished": self._finished,
             "capacity": self.capacity,
             "pid": os.getpid(),
+            "prompt_tokens": self._finished,
+            "cached_tokens": 0,
         }
 
     async def generate(self, prompt, sampling, policy):
