@@ -169,10 +169,10 @@ def _attend(
     *arguments: Any,
     **options: Any,
 ) -> Any:
-    sdpa = partial(_sdpa, module, **options)
     if isinstance(attention_mask, _BlockMask) and not arguments:
+        sdpa = partial(_sdpa, module, **options)
         return attention_mask.attend(sdpa, query, key, value), None
-    return sdpa(query, key, value, attention_mask, *arguments)
+    return _sdpa(module, query, key, value, attention_mask, *arguments, **options)
 
 
 def _sdpa(
