@@ -7,7 +7,7 @@ set -eu
 
 packages="make gcc g++ mold clang gcc-mingw-w64-x86-64 g++-mingw-w64-x86-64 rustc cargo golang-go nodejs
 node-typescript mono-mcs libmono-system-numerics4.0-cil lua5.4 lua-unit bc
-default-jdk-headless python3-dev python3-venv bubblewrap util-linux libnuma1 rsync
+default-jdk-headless python3-dev python3-venv bubblewrap util-linux libnuma1 rsync git
 libibverbs1 ibverbs-providers cmake"
 
 missing=""

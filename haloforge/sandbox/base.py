@@ -42,7 +42,7 @@ from haloforge.sandbox.places import PYTHON, SYSTEM, Places
 from haloforge.sandbox.process import RunResult, sealed_file
 from haloforge.sandbox.seccomp import seccomp_filter
 from haloforge.sandbox.spawner import LIBRARIES, PACKAGES
-from haloforge.sandbox.wrappers import DEVICES, in_bubblewrap, unprivileged
+from haloforge.sandbox.wrappers import DEVICES, can_mount_proc, in_bubblewrap, unprivileged
 
 BUBBLEWRAP, LANDLOCK, UNSAFE = "bubblewrap", "landlock", "unsafe"
 TIERS = {
@@ -154,6 +154,11 @@ class BaseSandbox:
             )
         return sandbox
 
+    @property
+    def names_descriptors(self) -> bool:
+        """Whether /dev/fd, /dev/stdin and the like work for the commands of a workspace."""
+        return not self.guards.namespaces or can_mount_proc(self._bubblewrap)
+
     def programs(self) -> tuple[str, ...]:
         """The programs that sandboxes may run even if they are outside the system's folders."""
         return ()
@@ -255,6 +260,8 @@ class BaseSandbox:
             status, status_end = pipe()
             stdout, stdout_end = pipe()
             stderr, stderr_end = pipe()
+            if files_of:  # a command may open /dev/stdout, and may be another user than this one
+                os.fchmod(stdout_end, 0o622)
             streams = {0: file(stdin), 1: stdout_end, 2: stderr_end, **streams}
             contents = {name: file(content) for name, content in files.items()}
             # The request itself and the status pipe come first.

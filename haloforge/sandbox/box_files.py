@@ -25,8 +25,11 @@ ETC = {
     "nsswitch.conf": "passwd: files\ngroup: files\nhosts: files\n",
 }
 """Files of /etc that a project's tests get in place of the host's."""
+WORKSPACE_DEV = "/.dev"
+"""The /dev of a workspace's commands, in which /dev/fd and /dev/stdin lead to their descriptors."""
+WORKSPACE_PROC = f"{WORKSPACE_DEV}/.proc"
 MS_RDONLY, MS_NOSUID, MS_NODEV, MS_REMOUNT, MS_BIND = 1, 2, 4, 32, 4096
-MS_REC = 16384
+MS_NOEXEC, MS_REC = 8, 16384
 
 
 def copy(source: int, target: int, size: int) -> None:
@@ -73,6 +76,16 @@ def mount_scratch(folders: list[str]) -> None:
                 os.mkdir(f"{own}/{name}")
                 bind(entry, f"{own}/{name}")
         bind(own, folder)
+
+
+def mount_descriptors() -> None:
+    """Lets programs open their own descriptors by name. Only a real proc file system can do that.
+    This one shows just the processes of this sandbox, which needs a mount namespace of its own."""
+    flags = MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC
+    call("mount", b"proc", WORKSPACE_PROC.encode(), b"proc", flags, b"subset=pid")
+    if os.path.isdir(SHARED_MEMORY):
+        bind(SHARED_MEMORY, f"{WORKSPACE_DEV}/shm")
+    bind(WORKSPACE_DEV, "/dev")
 
 
 def bind(source: str, target: str, read_only: bool = False) -> None:

@@ -38,9 +38,11 @@ from haloforge.sandbox.box_files import (
     FIXED_TREE,
     STDOUT,
     TEMPORARY,
+    WORKSPACE_DEV,
     copy,
     fix_files,
     fix_tree,
+    mount_descriptors,
     mount_folder,
     write_files,
     write_tree,
@@ -308,6 +310,9 @@ def enter(fds: list[int], folder: str, first: int, failure: int) -> Program:
             folder = request["shares"]
             if not first:
                 call("setns", fds[-1], CLONE_NEWNS)
+                if os.path.isdir(WORKSPACE_DEV):
+                    call("unshare", CLONE_NEWNS)
+                    mount_descriptors()
             os.chmod(folder, 0o700)  # an earlier program must not make this sandbox fail
         elif not first:
             mount_folder(request, fds)

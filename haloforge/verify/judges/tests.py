@@ -17,6 +17,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field, replace
 from fcntl import F_SETPIPE_SZ, fcntl
+from importlib import metadata
 from pathlib import Path
 
 from haloforge.errors import AT_FAULT, InfraError, ProblemFaultError, unrunnable
@@ -49,6 +50,7 @@ TESTS_MEMORY_MB = 512
 REPORT_KB = 4096
 EXIT_S = 1.0  # after the tests end, until the solution is killed
 PACKAGES = ("pytest", "_pytest", "py", "pluggy", "iniconfig", "packaging", "pygments")
+DISTRIBUTIONS = ("pytest", "pluggy", "iniconfig", "packaging", "pygments")
 # Of pygments' hundreds of lexers, the two that pytest imports.
 LEXERS = ("__init__", "_mapping", "diff", "python")
 BUNDLE_SCRIPT = """
@@ -56,6 +58,9 @@ import importlib.util, marshal, sys, zipfile
 header = importlib.util.MAGIC_NUMBER + bytes(12)
 with zipfile.ZipFile("sources.zip") as sources, zipfile.ZipFile("pytest.zip", "w") as bundle:
     for name in sources.namelist():
+        if not name.endswith(".py"):
+            bundle.writestr(name, sources.read(name))
+            continue
         code = compile(sources.read(name), name, "exec", dont_inherit=True)
         bundle.writestr(name + "c", header + marshal.dumps(code))
 sys.stdout.buffer.write(open("pytest.zip", "rb").read())
@@ -286,4 +291,8 @@ def _sources() -> bytes:
             for path in sorted(origin.parent.rglob("*.py")) if is_package else [origin]:
                 if path.parent.name != "lexers" or path.stem in LEXERS:
                     bundle.write(path, path.relative_to(site))
+        for name in DISTRIBUTIONS:  # pytest's header reads their versions
+            version = metadata.version(name)
+            about = f"Metadata-Version: 2.1\nName: {name}\nVersion: {version}\n"
+            bundle.writestr(f"{name}-{version}.dist-info/METADATA", about)
     return file.getvalue()

@@ -106,7 +106,16 @@ class PatchedProject(Project):
             shared_memory=tests.shared_memory,
         )
         tree = shell.tree | self._precompiled
-        workspace = Workspace(self._place.sandbox, tree, limits, shell.files, shell.executable)
+        # A repository that came with the project could have the fix in its history.
+        tree = {path: tree[path] for path in tree if ".git" not in path.lower().split("/")}
+        workspace = Workspace(
+            self._place.sandbox,
+            tree,
+            limits,
+            beside=shell.files,
+            executable=shell.executable,
+            tracked=[path for path in self._tree if path in tree],
+        )
         workspace.variables |= split_variables(self._problem.test_command)[0]
         with ExitStack() as failed:
             failed.callback(workspace.close)

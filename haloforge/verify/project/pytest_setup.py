@@ -6,6 +6,7 @@ It is sent as text, so it can import only the standard library and what the proj
 import json
 import os
 import re
+import shutil
 import site
 import sys
 from collections import Counter
@@ -178,7 +179,13 @@ def activate_shell(request_file: str, bundle: str, project: str) -> None:
     sys.path.append(str(Path(bundle).absolute()))
     os.chdir(project)
     activate(request, import_roots(request))
-    (program := Path(sys.executable).with_name("pytest")).unlink(missing_ok=True)
-    program.touch(0o755)
-    program.write_text('#!/bin/sh\nexec python -m pytest "$@"\n')
-    print(json.dumps({**os.environ, "PYTHONPATH": ""}))
+    commands = {"pytest": "python -m pytest"}
+    if pip := shutil.which("pip", path="/usr/local/bin:/usr/bin"):  # alone, it lists the system's
+        commands |= dict.fromkeys(("pip", "pip3"), f"{pip} --python {sys.executable}")
+    for name, command in commands.items():
+        program = Path(sys.executable).with_name(name)
+        program.unlink(missing_ok=True)
+        program.touch(0o755)
+        program.write_text(f'#!/bin/sh\nexec {command} "$@"\n')
+    offline = {"PIP_NO_INDEX": "1", "PIP_DISABLE_PIP_VERSION_CHECK": "1"}
+    print(json.dumps({**os.environ, **offline, "PYTHONPATH": ""}))

@@ -132,7 +132,7 @@ def _without(bundle: bytes, packages: tuple[str, ...]) -> bytes:
     file = io.BytesIO()
     with zipfile.ZipFile(io.BytesIO(bundle)) as whole, zipfile.ZipFile(file, "w") as rest:
         for name in whole.namelist():
-            if name.partition("/")[0] not in packages:
+            if re.split("[/-]", name)[0] not in packages:
                 rest.writestr(name, whole.read(name))
     return file.getvalue()
 

@@ -7,7 +7,8 @@ command, and the files end with that sandbox, which ends with the verifier.
 import inspect
 import json
 import os
-from collections.abc import Mapping, Sequence
+import warnings
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import replace
 from types import MappingProxyType
@@ -30,6 +31,32 @@ _FILE_OVERHEAD = 16384  # a partly used page, and a share of the folders
 _HOLD = "import os, signal; os.mkdir('tmp'); os.write(3, os.getcwdb()); signal.pause()"
 # The command comes on standard input, since the kernel limits the length of arguments.
 _SHELL = f'read -rd ""; exec </dev/null 2>&1; cd {PROJECT} && eval "$REPLY"'
+_GIT_CONFIG = {
+    "user.name": "nobody",
+    "user.email": "nobody@localhost",
+    "core.autocrlf": "false",
+    "core.safecrlf": "false",
+    "gc.auto": "0",
+}
+# With the low threshold, Git writes one pack instead of a file for each object. The fixed date
+# gives all episodes of a problem the same commit.
+_COMMIT = f"""
+set -e
+cd {PROJECT}
+git="$1"
+export GIT_AUTHOR_DATE="2020-01-01T00:00:00Z" GIT_COMMITTER_DATE="2020-01-01T00:00:00Z"
+"$git" -c init.defaultBranch=main init --quiet --template=
+{"; ".join(f'"$git" config {name} {value}' for name, value in _GIT_CONFIG.items())}
+mkdir .git/info .git/hooks
+printf '%s\\n' __pycache__/ /.haloforge/ > .git/info/exclude
+"$git" -c core.bigFileThreshold=1 -c pack.compression=1 update-index --add -z --stdin
+"$git" commit --quiet --allow-empty --message "Initial commit"
+"""
+_NO_GIT = "workspaces are no Git repositories, since this machine lacks Git: apt-get install git"
+_NO_DESCRIPTORS = (
+    "/dev/stdin, /dev/stdout and process substitution do not work in workspaces, since this "
+    "machine allows no new /proc; in Docker, add --security-opt systempaths=unconfined"
+)
 _COLLECT = inspect.getsource(collect)
 
 
@@ -39,7 +66,8 @@ class WorkspaceFullError(Exception):
 
 class Workspace:
     """`limits` are those of each command, and `tree` does not count against them. `beside` has
-    files for the folder above the tree. Methods raise InfraError if the sandbox fails."""
+    files for the folder above the tree. With `tracked`, the tree is a Git repository with one
+    commit of these paths. Methods raise InfraError if the sandbox fails."""
 
     def __init__(
         self,
@@ -48,11 +76,14 @@ class Workspace:
         limits: BoxLimits,
         beside: Mapping[str, bytes] = MappingProxyType({}),
         executable: str = "",
+        tracked: Collection[str] | None = None,
     ) -> None:
         files = {**beside, **{f"{PROJECT}/{path}": content for path, content in tree.items()}}
         files = files if tree else {**files, f"{PROJECT}/.keep": b""}
         size = sum(map(len, files.values())) + _FILE_OVERHEAD * len(files)
+        size += sum(len(tree[path]) for path in tracked or ())
         self._sandbox, self._tree = sandbox, tree
+        self._git = sandbox.places.find("git") if tracked is not None else None
         self._limits = replace(
             limits, file_mb=limits.file_mb + size // MIB + 1, files=limits.files + 2 * len(files)
         )
@@ -74,8 +105,22 @@ class Workspace:
             self._owner.folder = os.fsdecode(ready.read(4096))
             if not self._owner.folder:
                 raise InfraError(f"creating a workspace {last_words(self._owner.wait())}")
+            self.variables = dict.fromkeys(("HOME", "TMPDIR"), f"{self._owner.folder}/tmp")
+            if self._git:
+                self._commit(tracked or ())
+            elif tracked is not None:
+                warnings.warn(_NO_GIT, stacklevel=1)
+            if not sandbox.names_descriptors:
+                warnings.warn(_NO_DESCRIPTORS, stacklevel=1)
             self.close = stack.pop_all().close
-        self.variables = dict.fromkeys(("HOME", "TMPDIR"), f"{self._owner.folder}/tmp")
+
+    def _commit(self, paths: Collection[str]) -> None:
+        """Git runs only in the sandbox, since a repository's hooks and settings are programs."""
+        self.variables |= {"GIT_CONFIG_NOSYSTEM": "1", "GIT_ATTR_NOSYSTEM": "1"}
+        listed = b"".join(os.fsencode(path) + b"\0" for path in paths)
+        result = self._run(("sh", "-c", _COMMIT, "sh", str(self._git)), listed, self._own_limits)
+        if not result.clean:
+            raise InfraError(f"creating the Git repository of a workspace {last_words(result)}")
 
     def run(self, command: str) -> RunResult:
         """Runs a command in a new shell. Its standard error is part of the result's `stdout`.
@@ -95,13 +140,15 @@ class Workspace:
         self.variables |= json.loads(result.stdout)
 
     def changes(self) -> Changes:
-        """The text files that were changed, added or removed. Raises WorkspaceFullError."""
+        """The text files that were changed, added or removed, without new ones that a repository
+        ignores. Raises WorkspaceFullError."""
         before = {
             path: fingerprint(content)
             for path, content in self._tree.items()
             if isinstance(content, bytes) and "__pycache__" not in path
         }
-        result = self._run((*PYTHON, "-c", _COLLECT), json.dumps(before).encode(), self._own_limits)
+        argv = (*PYTHON, "-c", _COLLECT, str(self._git or ""))
+        result = self._run(argv, json.dumps(before).encode(), self._own_limits)
         if result.killed or result.memory_exceeded:
             raise WorkspaceFullError
         if not result.clean:
