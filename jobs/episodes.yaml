@@ -6,7 +6,8 @@
 model: Qwen/Qwen3-4B-Instruct-2507
 language: python
 rollout:
-  max_turns: 40
+  max_turns: 50
+  tool_protocol: native
   max_tokens: 2048
   max_model_len: 32768
   episodes_per_verifier: 8

@@ -15,7 +15,7 @@ from haloforge.store.run import write_atomic
 from haloforge.store.shards import Judged
 from haloforge.tasks.suites import suite_of
 from haloforge.tasks.task import Task
-from haloforge.tasks.tools import TRAJECTORY
+from haloforge.tasks.tools import episode_row
 from haloforge.verify.answers import answer_of
 from haloforge.verify.settings import VerifySettings
 
@@ -124,8 +124,7 @@ def export_episodes(folder: Path, judged: Iterable[Judged]) -> None:
         == (EndReason.FINISHED, Outcome.PASSED)
     )
     rows = (
-        {"group": name, TRAJECTORY: "haloforge", "messages": json.loads(messages)}
-        for name, messages in sorted(set(good))
+        {"group": name, **episode_row(json.loads(messages))} for name, messages in sorted(set(good))
     )
     _write_lines(folder / EPISODES, rows)
 

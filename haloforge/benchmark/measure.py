@@ -99,6 +99,7 @@ def benchmark(
         noted["protocol"] = OWN
     if server:  # these replace parts of the sampling
         given = {"temperature", "answer_tokens"} & settings.generate.model_fields_set
+        given |= {"extra_body"} if settings.generate.extra_body else set()
         identity["generate"] = settings.generate.model_dump(include=given)
     title = f"benchmark {policy.name}"
     if excluded:

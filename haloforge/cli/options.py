@@ -132,13 +132,18 @@ def given_options(command: _Command) -> _Command:
 
 
 def settings_of(
-    config: Path | None, assignments: tuple[str, ...], address: str | None = None, **flags: Any
+    config: Path | None,
+    assignments: tuple[str, ...],
+    address: str | None = None,
+    defaults: Mapping[str, Any] | None = None,
+    **flags: Any,
 ) -> "Settings":
-    """The settings from file, flags (`section__key` is `section.key`) and --set; later ones win."""
+    """The settings from a command's own `defaults`, file, flags (`section__key` is `section.key`)
+    and --set; later ones win."""
     from haloforge.config import load_settings
 
     dotted = {name.replace("__", "."): value for name, value in flags.items()}
-    return load_settings(config, {**dotted, "ray.address": address}, assignments)
+    return load_settings(config, {**dotted, "ray.address": address}, assignments, defaults)
 
 
 def confirm_start(options: Mapping[str, Any], data_option: str, plan: Mapping[str, Any]) -> bool:

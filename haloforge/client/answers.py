@@ -7,7 +7,7 @@ log is opened again. Lines reach the kernel at once, and the disk within a secon
 
 import json
 import os
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any, Self
 
@@ -31,6 +31,8 @@ class Answer:
     input_tokens: int
     output_tokens: int
     room: int | None = None
+    fields: dict[str, Any] = field(default_factory=dict)
+    """The tool calls and the reasoning of the server's message, as it wrote them."""
 
     @property
     def tokens(self) -> int:

@@ -31,19 +31,22 @@ from haloforge.client.replies import (
 )
 from haloforge.config.generate import GenerateSettings
 from haloforge.console.progress import Stage
-from haloforge.errors import HaloforgeError, InfraError
+from haloforge.errors import HaloforgeError, InfraError, ResourceError
 from haloforge.schema import Message
+from haloforge.tasks.tools import TOOLS, tools_in, without
 
 Request = tuple[str, list[Message]]
 """A request's id and its messages."""
-Dialogue = AsyncGenerator[tuple[Request, bool], None]
-"""Yields each request, and whether it is a later turn. It continues once the answer is in the log,
-and is closed if none comes."""
+Dialogue = AsyncGenerator[tuple[Request, int], None]
+"""Yields each request, and the minimum number of tokens in its prompt, which is 0 for a first turn.
+It continues once the answer is in the log, and is closed if none comes."""
 _FIRST_WAIT_S, _MOST_WAIT_S = 1.0, 60.0
 _CONNECT_S = 30.0
 _ALONE_S = 2.0
 """The first request is sent alone for up to this time: a wrong key, an unknown model or an empty
 account is refused at once, and should not be refused many times."""
+_MIN_CONTEXT = 64
+"""No context is this short, so a server that reports fewer tokens does not count them."""
 _SYNC_S = 1.0
 _RENAMED_LIMIT = re.compile(rb"(?s)\A(?!.*too large).*max_completion_tokens")
 """A request for the newer field. vLLM names both fields if a limit is too large."""
@@ -166,14 +169,14 @@ class RequestSender:
         """Takes one dialogue after another from the iterator that all workers share."""
         for dialogue in dialogues:
             async with aclosing(dialogue):
-                async for (request, messages), is_later in dialogue:
+                async for (request, messages), min_tokens in dialogue:
                     # Twice the estimate for the prompt: the budget is a hard limit.
                     reserved = 2 * prompt_tokens(messages) + (self._settings.answer_tokens or 0)
                     if not await self._budget.take(reserved):
                         return
                     answer = None
                     try:
-                        if answer := await self._answer(session, request, messages, is_later):
+                        if answer := await self._answer(session, request, messages, min_tokens):
                             self._commit(answer)
                     finally:
                         await self._budget.give(reserved, answer.tokens if answer else 0)
@@ -206,18 +209,20 @@ class RequestSender:
             worker.cancel()
 
     async def _answer(
-        self, session: ClientSession, request: str, messages: list[Message], is_later: bool
+        self, session: ClientSession, request: str, messages: list[Message], min_tokens: int
     ) -> Answer | None:
         """The answer, after retries; None for a request that is given up."""
         for attempt in range(self._settings.retries + 1):
             await self._rate.turn()
             try:
-                return await self._send(session, request, messages)
+                answer = await self._send(session, request, messages)
+                self._require_whole_prompt(answer, min_tokens)
+                return answer
             except HaloforgeError as error:
                 self.stop(error)
                 return None
             except FailedError as failure:
-                if is_later and isinstance(failure, ContextFullError):
+                if min_tokens and isinstance(failure, ContextFullError):
                     return Answer(request, "", OVERFLOW, input_tokens=0, output_tokens=0)
                 why = str(failure)
                 if self._error:
@@ -245,14 +250,26 @@ class RequestSender:
             )
         return None
 
+    def _require_whole_prompt(self, answer: Answer, min_tokens: int) -> None:
+        """Ollama drops the oldest turns of a long conversation, and with them the task."""
+        if _MIN_CONTEXT <= answer.input_tokens < min_tokens:
+            raise ResourceError(
+                f"{self._backend.url} cuts long conversations: it read {answer.input_tokens:,} "
+                f"tokens of one that has at least {min_tokens:,}; raise its context length (for "
+                "Ollama, OLLAMA_CONTEXT_LENGTH), and run the same command again"
+            )
+
     async def _send(self, session: ClientSession, request: str, messages: list[Message]) -> Answer:
         settings = self._settings
-        body: dict[str, Any] = {"model": self._backend.model, "messages": messages}
+        body: dict[str, Any] = {"model": self._backend.model, "messages": without(messages, TOOLS)}
+        if tools := tools_in(messages):
+            body["tools"] = tools
         body |= self._backend.fields
         if settings.answer_tokens is not None:
             body[self._backend.limit_field] = settings.answer_tokens
         if settings.temperature is not None:
             body["temperature"] = settings.temperature
+        body |= settings.extra_body
         url = f"{self._backend.url}/chat/completions"
         worker = asyncio.current_task()
         self._in_flight.add(worker)
@@ -267,7 +284,8 @@ class RequestSender:
             raise FailedError(why, again=True) from None
         finally:
             self._in_flight.discard(worker)
-        if response.status == 400 and "max_tokens" in body and _RENAMED_LIMIT.search(content):
+        has_old_limit = "max_tokens" in body and "max_tokens" not in settings.extra_body
+        if response.status == 400 and has_old_limit and _RENAMED_LIMIT.search(content):
             self._backend = self._backend.model_copy(
                 update={"limit_field": "max_completion_tokens"}
             )

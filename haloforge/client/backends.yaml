@@ -11,9 +11,6 @@ openai:
   answer_tokens: 32768
   prices:
     gpt-6.1-terra: {input: 1.0, output: 5.0}
-    gpt-5-mini: {input: 0.25, output: 2.0}
-    gpt-4.1-mini: {input: 0.4, output: 1.6}
-    gpt-4.1: {input: 2.0, output: 8.0}
   priced: copies of OpenAI's price list, March, June and October 2026
 deepseek:
   url: https://api.deepseek.com

@@ -19,7 +19,8 @@ from haloforge.schema import Message
 class ChatRequest(NamedTuple):
     name: str
     messages: list[Message]
-    is_later_turn: bool = False
+    min_prompt_tokens: int = 0
+    """It is above 0 for the later turns of a conversation."""
 
 
 class BackgroundClient:
@@ -107,7 +108,7 @@ class BackgroundClient:
     async def _next_request(self) -> Dialogue:
         request = await self._queue.get()
         try:
-            yield (request.name, request.messages), request.is_later_turn
+            yield (request.name, request.messages), request.min_prompt_tokens
         finally:
             self._resolve(request.name)
 

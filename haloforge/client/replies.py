@@ -16,7 +16,9 @@ from haloforge.client.answers import Answer
 from haloforge.client.backends import Backend
 from haloforge.errors import HaloforgeError, InputError, ResourceError
 from haloforge.schema import Message
+from haloforge.tasks.tools import CALLS, ToolCall
 
+_KEPT_FIELDS = (CALLS, "reasoning_content", "reasoning", "reasoning_details")
 _LONGEST_PAUSE_S = 600.0
 _RETRIED = {408, 409, 425, 429}  # and all from 500
 _MOST_CHARACTERS = 200  # of a server's message in ours
@@ -53,7 +55,8 @@ def about_tokens(text: str) -> int:
 
 def prompt_tokens(messages: list[Message]) -> int:
     """The same of all messages of a prompt."""
-    return sum(about_tokens(message["content"]) for message in messages)
+    values = (message[name] for message in messages for name in message if name != "role")
+    return sum(about_tokens(str(value)) for value in values)
 
 
 def read_reply(
@@ -78,6 +81,9 @@ def answer_in(
     try:
         choice = reply["choices"][0]
         finish, text = str(choice.get("finish_reason")), _text(choice["message"].get("content"))
+        message = choice["message"]
+        fields = {name: message[name] for name in _KEPT_FIELDS if message.get(name)}
+        calls_in(fields)  # raises if they have another form
         usage = reply.get("usage") or {}
         read = int(usage.get("prompt_tokens") or prompt_tokens(messages))
         # Some leave reasoning out of the first count. The total has it, and it is paid for.
@@ -88,7 +94,23 @@ def answer_in(
     if finish in _SERVER_FAILURES:
         raise FailedError(f"the server aborted its answer ({finish})", again=True)
     written = written if written > 0 else about_tokens(text)
-    return Answer(request, text, finish, read, written, limit)
+    return Answer(request, text, finish, read, written, limit, fields)
+
+
+def calls_in(fields: Mapping[str, Any]) -> list[ToolCall]:
+    """The tool calls in the `fields` of an answer. Some servers give arguments as an object."""
+    calls = []
+    for call in fields.get(CALLS, ()):
+        arguments = call["function"].get("arguments") or ""
+        text = arguments if isinstance(arguments, str) else json.dumps(arguments)
+        calls.append(ToolCall(str(call.get("id") or ""), str(call["function"]["name"]), text))
+    return calls
+
+
+def reasoning_in(fields: Mapping[str, Any]) -> str:
+    """The reasoning in the `fields` of an answer: DeepSeek's name for it, or vLLM's."""
+    found = (fields.get(name) for name in ("reasoning_content", "reasoning"))
+    return next((each.strip() for each in found if isinstance(each, str)), "")
 
 
 def clipped(text: str) -> str:

@@ -160,6 +160,8 @@ class Settings(Section):
         if self.rollout.max_turns == 1:
             if self.rollout.environment:
                 raise InputError("rollout.environment needs rollout.max_turns above 1")
+            if self.rollout.tool_protocol == "native":
+                raise InputError("rollout.tool_protocol needs rollout.max_turns above 1")
         elif name := next(filter(for_one_turn.get, for_one_turn), None):
             raise InputError(f"{name} cannot be used with rollout.max_turns above 1")
         return self
@@ -169,15 +171,19 @@ def load_settings(
     path: Path | None = None,
     flags: Mapping[str, Any] | None = None,
     assignments: Sequence[str] = (),
+    defaults: Mapping[str, Any] | None = None,
 ) -> Settings:
     """The settings of the YAML file `path`, overridden by `flags` (dotted names; None is not given)
-    and then by `assignments` (`section.key=value`, with a YAML value).
+    and then by `assignments` (`section.key=value`, with a YAML value). `defaults` are for dotted
+    names that none of these has.
 
     Raises InputError naming the file, the key, the nearest known key and what was expected.
     """
     tree: dict[str, Any] = _read(_recipe(path) or path) if path else {}
     _check_keys(tree, Settings, str(path))
-    for name, value in (flags or {}).items():
+    in_file = by_dotted_name(tree)
+    missing = {name: value for name, value in (defaults or {}).items() if name not in in_file}
+    for name, value in (*missing.items(), *(flags or {}).items()):
         if value is not None:
             _put(tree, name.split("."), value)
     for assignment in assignments:

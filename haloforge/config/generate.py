@@ -1,7 +1,10 @@
 """Settings of `data generate`: how an LLM is queried, and which answers are kept."""
 
-from pydantic import Field
+from typing import Any
 
+from pydantic import Field, field_validator
+
+from haloforge.errors import InputError
 from haloforge.schema import Section
 
 ASKING = {
@@ -35,3 +38,14 @@ class GenerateSettings(Section):
     """Maximum number of retries of a request after a temporary failure."""
     similar: float = Field(0.8, gt=0, le=1)
     """Minimum Jaccard similarity at which a row counts as a near duplicate of an earlier row."""
+    extra_body: dict[str, Any] = {}
+    """Further fields of each request, such as `{reasoning_effort: low}`. They replace haloforge's
+    own, except for `model`, `messages`, `tools` and `stream`, which are refused."""
+
+    @field_validator("extra_body")
+    @classmethod
+    def _check_extra_body(cls, fields: dict[str, Any]) -> dict[str, Any]:
+        for name in ("model", "messages", "tools", "stream"):
+            if name in fields:
+                raise InputError(f"generate.extra_body: '{name}' cannot be given")
+        return fields

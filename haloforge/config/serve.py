@@ -37,8 +37,8 @@ class ServeSettings(Section):
     """Maximum rank of adapters that are added after the server starts. If null, it is the largest
     rank of the existing adapters, and at least `train.lora.rank`."""
     tool_parser: str | None = None
-    """Name of vLLM's tool call parser, such as `llama3_json`. If null, it is chosen from the chat
-    template, which works for Qwen and Hermes templates."""
+    """Name of vLLM's tool call parser, such as `llama3_json`. If null, it is the parser that
+    reads the calls of the model's chat template."""
     verified_samples: int = Field(0, ge=0)
     """Maximum number of completions to generate for a request that includes tests. The server
     returns the first that passes, or else the best. With 0, such requests are refused. The limits

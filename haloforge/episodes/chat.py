@@ -1,5 +1,6 @@
 """What the loop of an episode needs from the model that writes its replies."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple, Protocol
 
@@ -7,6 +8,7 @@ from haloforge.episodes.episode import EpisodeSetup
 from haloforge.episodes.tokens import Frame
 from haloforge.schema import Message
 from haloforge.schema.sample import EndReason
+from haloforge.tasks.tools import ToolCall
 
 
 class NoReplyError(Exception):
@@ -16,6 +18,7 @@ class NoReplyError(Exception):
 class ChatReply(NamedTuple):
     text: str
     cut_by: EndReason | None = None
+    calls: Sequence[ToolCall] = ()
 
 
 class ChatModel(Protocol):

@@ -29,6 +29,8 @@ class EngineAgent:
     setup: EpisodeSetup
     is_partial: bool = False
     """Whether episodes continue under later policies."""
+    tool_template: str | None = None
+    """With native tool calls, the chat template itself. The engines render it."""
 
     def chat_model(self, job: EpisodeJob) -> "EngineChatModel":
         return EngineChatModel(self, job)
@@ -60,8 +62,11 @@ class EngineChatModel:
         trajectory = self._trajectory
         so_far = trajectory.prompt_ids + trajectory.token_ids
         prompt = Prompt(so_far, stop=(), reasoning=template.reasoning, seed=self._seed)
-        texts = template.texts(self._frame, messages[-1]["content"])
-        row = self._dispatch.reply(Turn(prompt, texts))
+        if self._agent.tool_template:
+            turn = Turn(prompt, [], messages, self._agent.tool_template)
+        else:
+            turn = Turn(prompt, template.texts(self._frame, messages[-1]["content"]))
+        row = self._dispatch.reply(turn)
         if "completion" not in row:
             return None
         trajectory.append(
@@ -71,7 +76,8 @@ class EngineChatModel:
         self._policy = row["policy"]
         self._frame = template.frame_after(trajectory.token_ids[-1])
         limit = EndReason.CONTEXT if row["lacked_room"] else EndReason.MAX_TOKENS
-        return ChatReply(row["completion"], limit if row["finish_reason"] == "length" else None)
+        cut_by = limit if row["finish_reason"] == "length" else None
+        return ChatReply(row["completion"], cut_by, row.get("calls", ()))
 
     def sample_fields(self) -> dict[str, Any]:
         sampling = self._agent.sampling

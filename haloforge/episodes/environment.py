@@ -6,6 +6,7 @@ from dataclasses import replace
 from math import inf
 from typing import Protocol
 
+from haloforge.episodes.commands import command_blocks
 from haloforge.errors import InputError
 from haloforge.rollout.settings import EpisodeConfig
 from haloforge.sandbox.limits import FILES_PER_MIB
@@ -17,6 +18,10 @@ from haloforge.verify.workplaces import Workplace
 from haloforge.verify.workspace.workspace import Workspace
 
 _OUTPUT_KB = 2048
+
+
+class FormatError(Exception):
+    """A reply is malformed. The model is told this message, and gets another turn."""
 
 
 class EpisodeSandbox:
@@ -46,13 +51,19 @@ class EpisodeSandbox:
 
 class Environment(Protocol):
     """Each episode has its own instance, in a verifier's process. Replies are hostile, so code in
-    them may run only in a workspace."""
+    them may run only in a workspace.
+
+    For native tool calls, it has the JSON schemas of its tools in the attribute `tools`, and a
+    method for each. That returns a text, a dict, or None to end the episode. It then needs no
+    `step`.
+    """
 
     def reset(self, problem: Problem, sandbox: EpisodeSandbox) -> str | None:
         """Begins the episode. It may return a text to add to the prompt."""
 
     def step(self, reply: str) -> str | None:
-        """Acts on a reply, and returns the observation, or None to end the episode."""
+        """Acts on a reply, and returns the observation, or None to end the episode. It may raise
+        FormatError."""
 
     def close(self) -> str | None:
         """Returns the code to judge. With None, the code is extracted from the last reply."""
@@ -60,5 +71,6 @@ class Environment(Protocol):
 
 def command_in(reply: str, *languages: str) -> str | None:
     """The first closed code block in one of these languages, outside of the reasoning."""
-    found = (each for each in blocks(answer_text(reply)) if each.closed and each.code.strip())
-    return next((each.code for each in found if each.tag.lower() in languages), None)
+    found = command_blocks(reply, languages) or blocks(answer_text(reply))
+    closed = (each for each in found if each.closed and each.code.strip())
+    return next((each.code for each in closed if each.tag.lower() in languages), None)

@@ -1,13 +1,14 @@
 """The conversation and the environment of one episode, whichever model writes the replies."""
 
 import json
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from typing import Any
 
 from haloforge.episodes.environment import Environment, EpisodeSandbox
 from haloforge.episodes.kinds import environment_class, with_instructions
+from haloforge.episodes.protocols import PROTOCOLS, Step, ToolProtocol, text_or_none
 from haloforge.errors import first_line
 from haloforge.files.classes import ClassSource
 from haloforge.rollout.settings import EpisodeConfig
@@ -15,12 +16,15 @@ from haloforge.schema import Message, Problem
 from haloforge.schema.sample import EndReason
 from haloforge.tasks.keys import encodable
 from haloforge.tasks.task import Task
+from haloforge.tasks.tools import ToolCall
 from haloforge.verify.pinning import pinned
 from haloforge.verify.verifier import Verifier
 from haloforge.verify.workspace.workspace import WorkspaceFullError
 
 ATTEMPTS = 3
 """How often an episode is begun before it counts as an infrastructure error."""
+MAX_FORMAT_ERRORS = 3
+"""This many malformed replies in a row end an episode, as in mini-swe-agent."""
 
 
 class BrokenEnvironmentError(Exception):
@@ -35,9 +39,19 @@ class EpisodeSetup:
     system: str | None = None
     custom: ClassSource | None = None
 
+    def environment(self, problem: Problem) -> type:
+        kind = environment_class(problem, self.custom)
+        assert kind is not None
+        return kind
+
+    def protocol(self, problem: Problem) -> ToolProtocol:
+        config = self.config
+        return PROTOCOLS[config.tool_protocol](self.environment(problem), config.observation_chars)
+
     def opening(self, problem: Problem) -> list[Message]:
         """The prompt. Replies in it are examples, so they are not trained on."""
-        turns = Task(with_instructions(problem, self.custom)).prompt.served_turns(self.system)
+        asked = with_instructions(problem, self.custom, self.config.tool_protocol)
+        turns = Task(asked).prompt.served_turns(self.system)
         return [turn | ({"weight": "0"} if turn["role"] == "assistant" else {}) for turn in turns]
 
 
@@ -48,29 +62,42 @@ class Episode:
         self.messages, self._config = setup.opening(problem), setup.config
         self.end_reason: EndReason | None = None
         self._replies: list[str] = []
+        self._protocol = setup.protocol(problem)
+        self._format_errors = 0
         self._is_open = False
         with self._guarded():
-            [problem], kind = pinned([problem]), environment_class(problem, setup.custom)
-            assert kind is not None
+            [problem] = pinned([problem])
             self._sandbox = EpisodeSandbox(verifier.workplace(problem), setup.config)
-            self._environment: Environment = kind()
+            self._environment: Environment = setup.environment(problem)()
             self._is_open = True
-            if more := _text(self._environment.reset(problem, self._sandbox)):
+            if more := text_or_none(self._environment.reset(problem, self._sandbox)):
                 self.messages[-1]["content"] += f"\n\n{more}"
 
-    def step(self, reply: str, cut_by: EndReason | None = None) -> None:
-        """Adds a reply, which a limit may have cut, and its observation. A whole command in the
-        last reply still runs."""
-        self._replies.append(reply := encodable(reply))
+    def step(
+        self, reply: str, cut_by: EndReason | None = None, calls: Sequence[ToolCall] = ()
+    ) -> None:
+        """Adds a reply, which a limit may have cut, and its results. A whole command in the last
+        reply still runs."""
+        reply = encodable(reply)
+        self._replies.append(reply)
+        # Templates and servers need an id for each call, and Mistral's needs nine characters.
+        numbered = enumerate(calls, len(self.messages))
+        calls = [call._replace(id=call.id or f"call{number:05}") for number, call in numbered]
         self.messages.append({"role": "assistant", "content": reply})
         with self._guarded():
-            if (observation := _text(self._environment.step(reply))) is None:
-                self.end_reason = cut_by or EndReason.FINISHED
-                return
-            shown = _shortened(observation.strip(), self._config.observation_chars)
-            self.messages.append({"role": "user", "content": shown or "(no output)"})
-            is_last = len(self._replies) == self._config.max_turns
-            self.end_reason = cut_by or (EndReason.MAX_TURNS if is_last else None)
+            step = self._protocol.act(self._environment, reply, calls)
+            # SFT must not learn a malformed reply.
+            self.messages[-1] = step.reply | ({"weight": "0"} if step.is_malformed else {})
+            self.messages += step.results
+            self._format_errors = self._format_errors + 1 if step.is_malformed else 0
+            self.end_reason = cut_by or self._end_after(step)
+
+    def _end_after(self, step: Step) -> EndReason | None:
+        if step.is_final:
+            return EndReason.FINISHED
+        if self._format_errors == MAX_FORMAT_ERRORS:
+            return EndReason.FORMAT_ERROR
+        return EndReason.MAX_TURNS if len(self._replies) == self._config.max_turns else None
 
     def finish(self) -> dict[str, Any]:
         """Closes the episode, and returns its fields of a `Sample`. One that has not ended has
@@ -78,7 +105,7 @@ class Episode:
         code: str | None = ""
         self._is_open = False
         with self._guarded(), self._sandbox.closing:
-            code = _text(self._environment.close())
+            code = text_or_none(self._environment.close())
         reason = self.end_reason or EndReason.CONTEXT
         return {
             "completion": self._replies[-1] if self._replies else "",
@@ -104,16 +131,3 @@ class Episode:
             self.close()
             reason = f"{type(error).__name__}: {first_line(error)}"
             raise BrokenEnvironmentError(f"the environment failed: {reason}") from error
-
-
-def _text(result: object) -> str | None:
-    if not isinstance(result, str | None):
-        raise TypeError(f"its methods must return a text or None, not {result!r:.60}")
-    return result and encodable(result)
-
-
-def _shortened(text: str, limit: int) -> str:
-    if len(text) <= limit:
-        return text
-    half = limit // 2
-    return f"{text[:half]}\n[{len(text) - 2 * half:,} characters left out]\n{text[-half:]}"

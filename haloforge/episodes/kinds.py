@@ -1,12 +1,12 @@
 """Which environment a problem gets, and how it is asked there."""
 
+from haloforge.episodes.protocols import PROTOCOLS
 from haloforge.episodes.shell import ShellEnvironment
 from haloforge.episodes.sql import SqlEnvironment
 from haloforge.files.classes import ClassSource
 from haloforge.rollout.custom import find_environment, load_class
 from haloforge.rollout.settings import RolloutSettings
 from haloforge.schema import Problem
-from haloforge.tasks.asking import with_question
 from haloforge.tasks.task import Task
 
 ENVIRONMENTS: dict[str, type] = {"patch": ShellEnvironment, "sql": SqlEnvironment}
@@ -29,10 +29,13 @@ def as_asked(problem: Problem, settings: RolloutSettings) -> Problem:
     """`problem` with the prompt that the model gets under these settings."""
     if settings.max_turns == 1:
         return problem
-    return with_instructions(problem, find_environment(settings.environment))
+    custom = find_environment(settings.environment)
+    return with_instructions(problem, custom, settings.tool_protocol)
 
 
-def with_instructions(problem: Problem, custom: ClassSource | None) -> Problem:
-    if prompt := getattr(environment_class(problem, custom), "prompt", None):
-        return with_question(problem, lambda question: prompt(question, problem))
-    return problem
+def with_instructions(
+    problem: Problem, custom: ClassSource | None, protocol: str = "code_blocks"
+) -> Problem:
+    """Raises InputError if the problem's environment does not support the protocol."""
+    kind = environment_class(problem, custom)
+    return PROTOCOLS[protocol](kind).asked(problem) if kind else problem

@@ -1,10 +1,13 @@
 """Plays and judges an episode in a thread of a verifier, whichever model writes the replies."""
 
+from collections.abc import Callable
 from contextlib import closing
+from itertools import count
 from typing import Any, NamedTuple
 
 from haloforge.episodes.chat import ChatAgent, ChatModel, EpisodeJob, NoReplyError
 from haloforge.episodes.episode import ATTEMPTS, BrokenEnvironmentError, Episode
+from haloforge.schema import Message
 from haloforge.schema.sample import EndReason
 from haloforge.verify.workers.stage import VerifierActor
 
@@ -24,13 +27,22 @@ class EpisodeResult(NamedTuple):
     context_tokens: int = 0
 
 
-def play(episode: Episode, model: ChatModel) -> dict[str, Any]:
-    """Runs the episode to its end, and returns its fields of a `Sample`."""
+def play(
+    episode: Episode,
+    model: ChatModel,
+    on_turn: Callable[[int, list[Message]], None] | None = None,
+) -> dict[str, Any]:
+    """Runs the episode to its end, and returns its fields of a `Sample`. `on_turn` gets the number
+    of each turn, and its reply and results."""
+    numbers = count(1)
     while episode.end_reason is None:
         reply = model.reply(episode.messages)
         if reply is None:
             break
-        episode.step(reply.text, reply.cut_by)
+        num_earlier = len(episode.messages)
+        episode.step(reply.text, reply.cut_by, reply.calls)
+        if on_turn:
+            on_turn(next(numbers), episode.messages[num_earlier:])
     return model.sample_fields() | episode.finish()
 
 

@@ -1,9 +1,15 @@
 """A shell in the project of a problem of judge `patch`."""
 
-from haloforge.episodes.environment import EpisodeSandbox, command_in
+import re
+from typing import Any
+
+from haloforge.episodes.commands import command_blocks
+from haloforge.episodes.environment import EpisodeSandbox, FormatError
 from haloforge.sandbox.process import RunResult
 from haloforge.schema import Problem
 from haloforge.tasks.patches import statement_in
+from haloforge.tasks.tools import BASH
+from haloforge.verify.extraction.blocks import Block, answer_text
 from haloforge.verify.patch.judge import PatchedProject
 from haloforge.verify.project.runner import OWN
 
@@ -16,15 +22,32 @@ ls
 ```
 
 Each command starts in a new shell in the project's folder, and only files are kept. There is no \
-network and no Git. Changes to tests and their configuration are ignored. When you are done, reply \
+network. Changes to tests and their configuration are ignored. When you are done, reply \
 without a command."""
+SUBMIT = "COMPLETE_TASK_AND_SUBMIT_FINAL_OUTPUT"
+"""As in mini-swe-agent, a command that succeeds and prints this line first ends the episode."""
+_SUBMITTING = f"When you are done, run `echo {SUBMIT}`."
+TOOL_INSTRUCTIONS = f"""\
+Solve the task below by changing the files of a project with the bash tool. Each command starts in \
+a new shell in the project's folder, and only files are kept. There is no network. {_SUBMITTING}"""
+LANGUAGES = ("bash", "mswea_bash_command", "sh", "shell")
+_ONE_BLOCK = f"End your reply with one ```bash block. {_SUBMITTING}"
+_ATTEMPT = re.compile(r"<\|?tool_call|<function=|^ *```\n(?:(?!```).*\n)+ *```\s*\Z", re.M)
+"""Matches a tool call, or a block without a language at the end of a reply."""
 _SIGNALLED = 128
 
 
 class ShellEnvironment:
+    tools = (BASH,)
+    call_reminder = f"Call bash with a command. {_SUBMITTING}"
+
     @staticmethod
     def prompt(question: str, problem: Problem) -> str:
         return f"{INSTRUCTIONS}\n\n{statement_in(question, problem)}"
+
+    @staticmethod
+    def tool_prompt(question: str, problem: Problem) -> str:
+        return f"{TOOL_INSTRUCTIONS}\n\n{statement_in(question, problem)}"
 
     def reset(self, problem: Problem, sandbox: EpisodeSandbox) -> None:
         self._project = PatchedProject(problem, sandbox.place)
@@ -32,10 +55,32 @@ class ShellEnvironment:
         sandbox.closing.callback(self.workspace.close)
 
     def step(self, reply: str) -> str | None:
-        if command := command_in(reply, "bash", "sh", "shell", "mswea_bash_command"):
-            result = self.workspace.run(command)
-            return f"{_status(result)}\n{result.stdout.decode(errors='replace')}"
-        return None
+        """Raises FormatError for a reply without exactly one command, unless it says that the work
+        is done."""
+        found = command_blocks(reply, LANGUAGES)
+        if not found:
+            self._require_done(answer_text(reply))
+            return None
+        result = self.workspace.run(chosen_command(found))
+        if _submits(result):
+            return None
+        note = "Only your bash block ran.\n" if len(found) > 1 else ""
+        return f"{_status(result)}\n{note}{_output(result)}"
+
+    def _require_done(self, said: str) -> None:
+        if not said.strip() or _ATTEMPT.search(said):
+            raise FormatError(f"Your reply has no command that could run. {_ONE_BLOCK}")
+        if not self.close():
+            raise FormatError(f"Your reply has no command, and no file has changed. {_ONE_BLOCK}")
+
+    def bash(self, command: str) -> dict[str, Any] | None:
+        """The result has the fields that mini-swe-agent shows."""
+        result = self.workspace.run(command)
+        if _submits(result):
+            return None
+        if result.killed:
+            return {"returncode": -1, "output": _output(result), "exception_info": _status(result)}
+        return {"returncode": _exit_status(result), "output": _output(result)}
 
     def close(self) -> str:
         # The test runner's own files are in the workspace, but are no part of the project.
@@ -43,9 +88,33 @@ class ShellEnvironment:
         return self._project.diff({p: new for p, new in changes if not p.startswith(f"{OWN}/")})
 
 
+def chosen_command(found: list[Block]) -> str:
+    """The command among a reply's shell blocks. Beside a `bash` block, an `sh` block is taken for
+    a quotation. Raises FormatError if the choice is not clear."""
+    commands = [block for block in found if block.tag in LANGUAGES[:2]] or found
+    if len(commands) > 1:
+        raise FormatError(f"Your reply has {len(commands)} commands, so none ran. {_ONE_BLOCK}")
+    if not commands[0].closed:
+        raise FormatError(f"Your block is not closed, so it did not run. {_ONE_BLOCK}")
+    return commands[0].code
+
+
+def _submits(result: RunResult) -> bool:
+    first_line = _output(result).lstrip().partition("\n")[0]
+    return result.clean and first_line.strip() == SUBMIT
+
+
+def _output(result: RunResult) -> str:
+    return result.stdout.decode(errors="replace")
+
+
+def _exit_status(result: RunResult) -> int | None:
+    return _SIGNALLED + result.signal if result.signal else result.exit_code
+
+
 def _status(result: RunResult) -> str:
     if not result.killed:
-        return f"Exit status: {_SIGNALLED + result.signal if result.signal else result.exit_code}"
+        return f"Exit status: {_exit_status(result)}"
     reached = {
         "time": result.timed_out,
         "output": result.output_truncated,

@@ -2,9 +2,11 @@
 
 import json
 
-from haloforge.episodes.environment import EpisodeSandbox, command_in
+from haloforge.episodes.commands import command_blocks
+from haloforge.episodes.environment import EpisodeSandbox, FormatError, command_in
 from haloforge.schema import Problem
 from haloforge.tasks.asking import ASK_FOR_QUERY
+from haloforge.verify.extraction.blocks import answer_text
 from haloforge.verify.judges.judgement import failure
 from haloforge.verify.sql.judge import runner_for
 
@@ -12,21 +14,52 @@ INSTRUCTIONS = (
     "Write one SQLite query in a ```sql block to see its result. Your last query is your answer. "
     "When you are done, reply without a query."
 )
+TOOL_INSTRUCTIONS = (
+    "Run SQLite queries with the sql tool. Your last query is your answer. When you are done, "
+    "reply without a tool call."
+)
 MAX_ROWS = 50
+_LANGUAGES = ("sql", "sqlite")
+_TOOL = {
+    "name": "sql",
+    "description": "Run a SQLite query that reads from the database",
+    "parameters": {
+        "type": "object",
+        "properties": {"query": {"type": "string", "description": "The query to run"}},
+        "required": ["query"],
+    },
+}
 
 
 class SqlEnvironment:
+    tools = (_TOOL,)
+
     @staticmethod
     def prompt(question: str, problem: Problem) -> str:
         return f"{INSTRUCTIONS}\n\n{question.replace(ASK_FOR_QUERY, '').strip()}"
+
+    @staticmethod
+    def tool_prompt(question: str, problem: Problem) -> str:
+        return f"{TOOL_INSTRUCTIONS}\n\n{question.replace(ASK_FOR_QUERY, '').strip()}"
 
     def reset(self, problem: Problem, sandbox: EpisodeSandbox) -> None:
         self._runner = runner_for(problem, sandbox.place.sandbox, sandbox.place.settings)
         self._last: str | None = None
 
     def step(self, reply: str) -> str | None:
-        query = command_in(reply, "sql", "sqlite")
-        if query is None or query == self._last:  # models like to repeat their answer at the end
+        query = command_in(reply, *_LANGUAGES)
+        if query is None:
+            said = answer_text(reply)
+            if "<tool_call>" in said or not (said.strip() or self._last):
+                raise FormatError("Your reply has no query. Write one in a ```sql block.")
+            return None
+        result = self.sql(query)
+        if result is not None and len(command_blocks(reply, _LANGUAGES)) > 1:
+            return f"Only your first query ran.\n{result}"
+        return result
+
+    def sql(self, query: str) -> str | None:
+        if query == self._last:  # models like to repeat their answer at the end
             return None
         self._last = query
         result = self._runner.run(query, variations=(), output_kb=0, max_rows=MAX_ROWS + 1)

@@ -3,6 +3,7 @@
 import json
 import re
 from collections.abc import Mapping
+from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -75,6 +76,22 @@ def ensure_template(tokenizer: "PreTrainedTokenizerBase") -> str:
         adds_bos = tokenizer.encode("x")[:1] == [tokenizer.bos_token_id]
         tokenizer.chat_template = "{{ bos_token }}" * adds_bos + CHATML_TEMPLATE
     return str(tokenizer.get_chat_template())
+
+
+def with_tool_calls(template: str) -> str:
+    """`template` if it can write tool calls. Otherwise the bundled one is put before it, which
+    leaves conversations without tools as they are."""
+    if "tool_calls" in template:
+        return template
+    start = 0
+    while option := _OPTION.match(template, start):
+        start = option.end()
+    return template[:start] + _tool_template() + template[start:]
+
+
+@cache
+def _tool_template() -> str:
+    return Path(__file__).with_name("tool_template.jinja").read_text().rstrip()
 
 
 def stop_ids_in(folder: Path) -> list[int]:

@@ -228,6 +228,7 @@ class TrainingCycle:
             # With overlap the engines are busy already, and an older sampler may be deleted.
             defer_optimizer=bool(selection and not run.rules.overlap)
             and self._sampler.digest == policy.digest,
+            with_tools=run.session.settings.rollout.tool_protocol == "native",
         )
 
     def _asked(self, selection: Selection) -> list[Problem]:

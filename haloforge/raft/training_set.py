@@ -30,7 +30,7 @@ from haloforge.store.reader import is_spoilt, read_batches
 from haloforge.tasks.answered import conversation
 from haloforge.tasks.repair import asked_again
 from haloforge.tasks.task import Task
-from haloforge.tasks.tools import TRAJECTORY
+from haloforge.tasks.tools import episode_row
 from haloforge.train.record import ConversationRow, Encoding, SampledRow
 
 if TYPE_CHECKING:
@@ -142,7 +142,7 @@ class TrainingSet(LazyRows[dict[str, Any]]):
         batch = self._batches.get(row["problem_id"])
         start = Task(problem).prompt.completion_start(self._tokenizer)
         if row["token_ids"] is None and row["messages"]:  # a teacher's episode
-            episode = {"messages": json.loads(row["messages"]), TRAJECTORY: "haloforge"}
+            episode = episode_row(json.loads(row["messages"]))
             return ConversationRow(
                 conversation(episode, row["problem_id"]), weight=weight, batch=batch
             )

@@ -25,6 +25,7 @@ from haloforge.rollout.merged import prepare
 from haloforge.rollout.partial import PartialRollout, PolicyGate
 from haloforge.rollout.settings import SKIP_CHECK, Sampling
 from haloforge.rollout.thinking import complete
+from haloforge.rollout.tool_turns import ToolTurns
 from haloforge.verify.extraction.blocks import REASONED
 
 _THROUGH_RESTARTS = -1  # Ray retries the call for as long as the actor is restarted
@@ -61,6 +62,7 @@ class EngineActor:
         self._check: PolicyCheck | None = None  # of the loaded policy
         self._first_token_at: float | None = None
         self._first_request = True  # of the loaded policy
+        self._templates: dict[str, ToolTurns] = {}
 
     @ray.method(max_task_retries=_THROUGH_RESTARTS)
     async def fetch(self) -> None:
@@ -155,17 +157,36 @@ class EngineActor:
 
     async def reply(self, turn: Turn, sampling: Sampling, policy: Policy | None) -> dict[str, Any]:
         """The next reply of an episode, as from `generate`, with the tokens of the turn's texts in
-        `added_ids`. If those fill the context, there is no `completion`."""
+        `added_ids`. If those fill the context, there is no `completion`. Native tool calls are in
+        `calls`, and not in the completion."""
         if policy is None:
             await self._gate.wait(next(self._tickets))
-        added = [token for text in turn.texts for token in self._running().encode(text)]
+        texts = turn.texts
+        if turn.messages:
+            texts = self._tool_turns(turn.template).texts(turn.messages, not turn.prompt.token_ids)
+        added = [token for text in texts for token in self._running().encode(text)]
         prompt = turn.prompt._replace(token_ids=[*turn.prompt.token_ids, *added])
         room = self._spec.settings.max_model_len - len(prompt.token_ids)
         if (room := room - (sampling.thinking_tokens or 0)) <= 0:
             return {"num_tokens": 0}
         limited = {"max_tokens": min(sampling.max_tokens, room), "logprobs": True}
         row = await self.generate(prompt, sampling.model_copy(update=limited), policy)
+        if turn.messages:
+            read = self._tool_turns(turn.template).read(row["token_ids"], turn.messages)
+            row["completion"], row["calls"] = read
         return row | {"added_ids": added, "lacked_room": room < sampling.max_tokens}
+
+    @ray.method(max_task_retries=_THROUGH_RESTARTS)
+    async def tool_parser(self, template: str) -> str:
+        """The name of the parser for this chat template's tool calls. Raises as `ToolTurns`."""
+        await self._fetch_again()
+        return self._tool_turns(template).parser
+
+    def _tool_turns(self, template: str) -> ToolTurns:
+        if template not in self._templates:
+            tokenizer = self._engine.tokenizer if self._engine else self._spec.base.tokenizer()
+            self._templates[template] = ToolTurns(tokenizer, template, self._spec.stop_token_ids)
+        return self._templates[template]
 
     def _note_first_token(self) -> None:
         self._first_token_at = time.time()

@@ -8,7 +8,8 @@ from haloforge.errors import InputError
 from haloforge.files.classes import ClassSource, has_interface
 from haloforge.files.specs import read_text
 
-_METHODS = {"reset": ("problem", "sandbox"), "step": ("reply",), "close": ()}
+_METHODS = {"reset": ("problem", "sandbox"), "close": ()}
+_STEP: dict[str, tuple[str, ...]] = {"step": ("reply",)}
 
 
 @functools.cache  # a run keeps the environment that it started with
@@ -33,9 +34,10 @@ def load_class(source: ClassSource) -> type:
     """Raises InputError if the file fails, or has no fitting class."""
     place = f"rollout.environment={source.label}"
     found = source.load(place)
-    if not has_interface(found, _METHODS):
+    only_tools = hasattr(found, "tools") and not hasattr(found, "step")
+    if not has_interface(found, _METHODS if only_tools else _METHODS | _STEP):
         raise InputError(
             f"{place}: expected a class that takes no arguments, with the methods "
-            "reset(problem, sandbox), step(reply) and close()"
+            "reset(problem, sandbox), step(reply) and close(); it may have `tools` in place of step"
         )
     return found

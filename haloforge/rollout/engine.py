@@ -13,7 +13,7 @@ from haloforge.model.bases import Base
 from haloforge.model.policy import Policy
 from haloforge.model.precision import cpu_has_bf16
 from haloforge.rollout.settings import RolloutSettings, Sampling
-from haloforge.schema import digest
+from haloforge.schema import Message, digest
 from haloforge.verify.extraction.blocks import OPENS_REASONING, REASONED
 
 ENGINE_DIED = (RayActorError, OutOfMemoryError, ActorUnschedulableError)
@@ -58,6 +58,9 @@ class Turn(NamedTuple):
 
     prompt: Prompt
     texts: list[str]
+    messages: list[Message] | None = None
+    """With native tool calls, the conversation. The engine then renders the texts itself."""
+    template: str = ""
 
 
 @dataclass(frozen=True)

@@ -104,6 +104,10 @@ class RolloutSettings(Section):
     engine_kwargs: dict[str, Any] = {}
     """Further arguments for vLLM's `AsyncEngineArgs`, such as `{kv_offloading_size: 64}`. They
     replace haloforge's defaults. Arguments that another setting decides are refused."""
+    tool_protocol: Literal["code_blocks", "native"] = "code_blocks"
+    """How a model uses tools in an episode. With `code_blocks` it writes a command in a code block.
+    With `native` it makes tool calls in its own format, as coding agents expect. Requires
+    `max_turns` above 1."""
 
     @field_validator("engine_kwargs")
     @classmethod
@@ -126,6 +130,7 @@ class EpisodeConfig(BaseModel):
     observation_chars: int
     workspace_mb: int
     environment: str | None = None
+    tool_protocol: str = "code_blocks"
 
 
 class Sampling(BaseModel):

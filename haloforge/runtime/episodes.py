@@ -17,10 +17,11 @@ from haloforge.episodes.episode import EpisodeSetup
 from haloforge.episodes.playing import EpisodeResult, play_and_judge
 from haloforge.episodes.tokens import Frame, Template
 from haloforge.errors import InfraError, InputError
+from haloforge.model.tokenizer import ensure_template
 from haloforge.rollout.admission import EpisodeAdmission
 from haloforge.rollout.budget import Budget
 from haloforge.rollout.custom import find_environment
-from haloforge.rollout.pool import EnginePool
+from haloforge.rollout.pool import EnginePool, call
 from haloforge.rollout.settings import Sampling
 from haloforge.rollout.stage import Done, Requests
 from haloforge.runtime.committing import Committer, SampleStore
@@ -102,7 +103,7 @@ class EpisodeScheduler(ABC):
 
 class EngineEpisodes:
     """Prepares episodes for the engines of `pool`. Raises InputError if the model's chat template
-    allows no second turn."""
+    allows no second turn, or if its tool calls cannot be read."""
 
     def __init__(
         self, session: Session, pool: EnginePool, sampling: Sampling, is_partial: bool = False
@@ -115,6 +116,10 @@ class EngineEpisodes:
             raise InputError(
                 f"rollout.max_turns: {policy.name} takes no second turn: {error}"
             ) from None
+        tool_template = None
+        if sampling.episodes and sampling.episodes.tool_protocol == "native":
+            tool_template = ensure_template(self._tokenizer)
+            call([pool.engines[0].tool_parser.remote(tool_template)], "choosing a tool parser")
         self.admission = EpisodeAdmission(pool.cache, len(pool.engines))
         self.agent = EngineAgent(
             engines=pool.engines,
@@ -124,6 +129,7 @@ class EngineEpisodes:
             restart_timeout_s=pool.start_timeout_s,
             setup=episode_setup(session, sampling, policy.system_prompt(session.settings.system)),
             is_partial=is_partial,
+            tool_template=tool_template,
         )
 
     def job(self, sample: dict[str, Any], problem: Problem, seed: str | None) -> EpisodeJob:

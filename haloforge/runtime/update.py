@@ -17,6 +17,7 @@ from haloforge.model.card import model_card
 from haloforge.model.layout import ADAPTER
 from haloforge.model.places import places_of
 from haloforge.model.policy import Policy, resolve_policy
+from haloforge.model.tokenizer import with_tool_calls
 from haloforge.model.trained_on import record_questions
 from haloforge.observe.activity import TRAINER
 from haloforge.placement import Placement
@@ -59,6 +60,7 @@ def update_policy(
     questions: Iterable[int] = (),
     optimizer: tuple[Path | None, Path] | None = None,
     defer_optimizer: bool = False,
+    with_tools: bool = False,
 ) -> Policy:
     """Trains `policy` (its adapter, or a new one) on `rows`; returns the new policy.
 
@@ -69,12 +71,15 @@ def update_policy(
     those are samples. `questions` are the rows' digests by `question_digest`. `optimizer` has the
     folder of the optimizer's state to continue, if there is one, and the folder for its next state.
     With `defer_optimizer`, that may be stored later (see `optimizer_state`). If it is due and
-    `target` exists, only the state is made. Raises what `train` raises.
+    `target` exists, only the state is made. If the rows are `with_tools`, the new policy gets a
+    chat template that can write them. Raises what `train` raises.
     """
     moments = optimizer and (Moments.read(optimizer[0]) if optimizer[0] else Moments())
     work = training_folder(target)
     title = f"train {stage}" + (f" cycle {cycle}" if cycle else "")
     template = ensure_template(session.tokenizer(policy.base))
+    if with_tools:
+        template = with_tool_calls(template)
 
     def start(**placed: Any) -> TrainResult:
         return train(

@@ -39,6 +39,7 @@ class EndReason(StrEnum):
     CONTEXT = "context"
     WORKSPACE_FULL = "workspace_full"
     INFRA_ERROR = "infra_error"
+    FORMAT_ERROR = "format_error"
 
     @property
     def finish_reason(self) -> str:

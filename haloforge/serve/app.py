@@ -1,6 +1,7 @@
 """The application: a deployment of Ray Serve's LLM server for each base, and the ingress."""
 
 import os
+import warnings
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
@@ -13,10 +14,11 @@ from haloforge.console.progress import Report
 from haloforge.errors import InputError
 from haloforge.model.architecture import text_values
 from haloforge.model.bases import Base
-from haloforge.model.tokenizer import load_tokenizer
+from haloforge.model.tokenizer import load_tokenizer, with_tool_calls
 from haloforge.placement import Placement, fleet
 from haloforge.ray_internals import openai_api_models
 from haloforge.rollout.engine import EngineSpec
+from haloforge.rollout.parsers import server_parsers
 from haloforge.rollout.settings import MAX_NUM_SEQS
 from haloforge.rollout.vllm_engine import engine_arguments, lora_capacity
 from haloforge.rollout.vllm_failures import require_cpu_kernels, require_importable
@@ -147,9 +149,15 @@ def llm_config(
     arguments["override_generation_config"] = usual
     if "max_model_len" not in rollout.model_fields_set:
         arguments["max_model_len"] = _ALL_THAT_FIT  # the default is for training
-    template = ensure_template(tokenizer)
-    # Which tool calls the template asks for; `hermes` treats answers without any as text.
-    parser = "qwen3_coder" if "<function=" in template else "hermes"
+    # Any adapter of this base may have been trained with the bundled template for tools.
+    template = with_tool_calls(ensure_template(tokenizer))
+    tool_parser, reasoning_parser = server_parsers(tokenizer)
+    if not (chosen.tool_parser or tool_parser):
+        warnings.warn(
+            f"{name}: no parser reads its tool calls; set serve.tool_parser", stacklevel=1
+        )
+    if reasoning_parser:
+        arguments.setdefault("reasoning_parser", reasoning_parser)
     if lora_rank:
         arguments |= {"max_loras": chosen.max_loras, "max_cpu_loras": chosen.max_adapters}
     gpus = {} if on_cpu else {"GPU": 1}
@@ -160,7 +168,7 @@ def llm_config(
             **arguments,
             "chat_template": template,
             "enable_auto_tool_choice": True,
-            "tool_call_parser": chosen.tool_parser or parser,
+            "tool_call_parser": chosen.tool_parser or tool_parser or "hermes",
         },
         placement_group_config={
             "bundle_per_worker": {**gpus, "CPU": cpus, **room.steering},

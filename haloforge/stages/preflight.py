@@ -89,6 +89,8 @@ def check_benchmark(settings: Settings, models: Sequence[str] = ()) -> None:
 
 def _check_tools(settings: Settings, problems: Sequence[Problem], source: str) -> None:
     rollout = settings.rollout
+    for problem in problems[:1]:
+        as_asked(problem, rollout)  # raises if a custom environment lacks what the protocol needs
     if rollout.max_turns > 1 and (others := sum(not is_episode(p, rollout) for p in problems)):
         say_once(
             f"warning: rollout.max_turns has no effect on {plural(others, 'problem')} of {source}, "

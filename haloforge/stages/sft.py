@@ -21,6 +21,7 @@ from haloforge.tasks.chat import ensure_template
 from haloforge.tasks.encoding import encode_example
 from haloforge.tasks.keys import question_digest
 from haloforge.tasks.sft import common_system, hold_out, read_sft
+from haloforge.tasks.tools import has_tools
 from haloforge.train.attention import BLOCK_TOKENS
 from haloforge.train.batching import Batching
 from haloforge.train.examples import encode_rows
@@ -87,6 +88,7 @@ def sft(
             data=f"Supervised fine-tuning on `{Path(str(settings.sft.data)).name}`.",
             validation=held_out,
             questions=(question_digest(row[:-1]) for row in rows),
+            with_tools=any(map(has_tools, rows)),
         )
 
 

@@ -7,9 +7,9 @@ from haloforge.errors import InputError
 from haloforge.schema import Message, Problem
 from haloforge.tasks.asking import in_language
 from haloforge.tasks.conversations import all_turns, read_turns
-from haloforge.tasks.hermes import HERMES, from_tags, lists_tools
+from haloforge.tasks.hermes import from_tags, lists_tools
 from haloforge.tasks.task import Task
-from haloforge.tasks.tools import BROKEN, CALLS, TOOL, TOOLS, TRAJECTORY, with_tools
+from haloforge.tasks.tools import BROKEN, CALLS, EPISODE, TOOL, TOOLS, TRAJECTORY, with_tools
 
 
 class NoAnswerError(InputError):
@@ -20,10 +20,10 @@ def conversation(row: dict[str, Any], place: str) -> list[Message]:
     """The turns of one SFT row (see `all_turns`) up to its last answer. Raises InputError that
     names `place`, NoAnswerError where there is none."""
     turns = all_turns(row, place)
-    if row.get(TOOLS) or any(map(_shows_tools, turns)):
+    # In our own episodes, a tag in a reply's text is a call that was malformed and did not run.
+    is_episode = any(each.get(TRAJECTORY) == EPISODE for each in (row, *turns))
+    if not is_episode and (row.get(TOOLS) or any(map(_shows_tools, turns))):
         untagged = [*from_tags(turns)]
-        if sum(CALLS in turn for turn in untagged) > sum(CALLS in turn for turn in turns):
-            row = {**row, TRAJECTORY: HERMES}
         if lists_tools(turns[0]):  # the template must not list them again
             row = {**row, TOOLS: None}
         turns = untagged

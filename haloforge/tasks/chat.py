@@ -8,13 +8,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from haloforge.model.tokenizer import CHATML_TEMPLATE as CHATML_TEMPLATE
 from haloforge.model.tokenizer import ensure_template as ensure_template
-from haloforge.model.tokenizer import load_tokenizer, stop_ids_in
+from haloforge.model.tokenizer import load_tokenizer, stop_ids_in, with_tool_calls
 from haloforge.schema import Message
-from haloforge.tasks.hermes import as_tags, is_hermes
-from haloforge.tasks.tools import (
-    CALLS,
-    for_template,
-)
+from haloforge.tasks.tools import for_template, has_tools
 from haloforge.verify.extraction.blocks import (
     FINAL_CHANNEL,
     OPENS_REASONING,
@@ -82,8 +78,6 @@ def render(
 ) -> str:
     """`messages` in the chat template. Raises ValueError where the template refuses them."""
     template = ensure_template(tokenizer)
-    if CALLS not in template and is_hermes(messages):
-        messages = as_tags(messages)
     if any(turn["role"] == "assistant" for turn in messages):
         fields = _reasoning_fields(tokenizer, template)
         messages = [_with_fields(turn, fields) for turn in messages] if fields else messages
@@ -95,11 +89,17 @@ def _rendered(
 ) -> str:
     from jinja2.exceptions import TemplateError  # installed with transformers
 
+    template = with_tool_calls(ensure_template(tokenizer)) if has_tools(messages) else None
+
     def text(arguments_as_text: bool) -> str:
         turns, tools = for_template(messages, arguments_as_text)
         return str(
             tokenizer.apply_chat_template(
-                turns, tools=tools, tokenize=False, add_generation_prompt=generation_prompt
+                turns,
+                tools=tools,
+                chat_template=template,
+                tokenize=False,
+                add_generation_prompt=generation_prompt,
             )
         )
 

@@ -14,10 +14,9 @@ from haloforge.tasks.chat import (
     token_ids,
     trained_end_id,
 )
-from haloforge.tasks.hermes import HERMES
 from haloforge.tasks.replies import Replies
 from haloforge.tasks.tool_replies import ToolReplies, require_tools
-from haloforge.tasks.tools import CALLS, TOOL, TRAJECTORY, calls_of, tools_in, uses_tools
+from haloforge.tasks.tools import CALLS, TOOL, calls_of, has_tools, uses_tools
 
 if TYPE_CHECKING:
     from transformers import PreTrainedTokenizerBase
@@ -46,7 +45,7 @@ def encode_example(
     """
     if not messages or messages[-1]["role"] != "assistant":
         raise ValueError("expected the last message to have role 'assistant'")
-    if uses_tools(messages) or tools_in(messages):
+    if uses_tools(messages) or has_tools(messages):
         require_tools(tokenizer, messages)
     if not messages[-1]["content"] and CALLS not in messages[-1]:
         return None
@@ -54,7 +53,7 @@ def encode_example(
     end_id = trained_end_id(tokenizer) if end_id is None else end_id
     kind = ToolReplies if any(CALLS in turn for turn in messages) else Replies
     is_long = sum(turn["role"] == "assistant" for turn in messages) > 1
-    has_whole_history = is_long and _counts_turns(tokenizer, ensure_template(tokenizer), kind)
+    has_whole_history = is_long and counts_turns(tokenizer, ensure_template(tokenizer), kind)
     last = len(messages) - 1
     ids: list[int] = []
     trained: list[bool] = []
@@ -82,7 +81,7 @@ def encode_example(
 
 
 @lru_cache(maxsize=4)
-def _counts_turns(tokenizer: "PreTrainedTokenizerBase", template: str, kind: type[Replies]) -> bool:
+def counts_turns(tokenizer: "PreTrainedTokenizerBase", template: str, kind: type[Replies]) -> bool:
     """Whether the text of a turn depends on how many came before it, as a call's number does."""
     turns: list[Message] = []
     for number in range(3):
@@ -93,8 +92,6 @@ def _counts_turns(tokenizer: "PreTrainedTokenizerBase", template: str, kind: typ
             turns.append({"role": "assistant", "content": ""} | call)
             turns.append({"role": TOOL, "content": "x", "name": "x", "tool_call_id": call_id})
         turns.append({"role": "assistant", "content": "x"})
-    if CALLS not in template:
-        turns[0][TRAJECTORY] = HERMES
     try:
         return [*kind(tokenizer, turns).since(0)] != [*kind(tokenizer, turns, True).since(0)]
     except ValueError:

@@ -5,11 +5,9 @@ import re
 from collections.abc import Iterable, Iterator
 
 from haloforge.schema import Message
-from haloforge.tasks.tools import CALLS, TOOL, TOOLS, TRAJECTORY, calls_of, tools_in, without
+from haloforge.tasks.tools import CALLS, TOOL, TOOLS, calls_of, tools_in, without
 from haloforge.verify.extraction.blocks import reasoning_length
 
-HERMES = "hermes"
-"""The `trajectory_format` of a conversation that had its calls in its text."""
 _CALL = re.compile(r"<tool_call>((?:\s|\\n)*+[{\[](?:(?!<tool_call>).)*?)</tool_call>", re.S)
 _RESULT = re.compile(r"<tool_response>\n?((?:(?!<tool_response>).)*?)\n?</tool_response>", re.S)
 
@@ -39,10 +37,6 @@ def from_tags(turns: Iterable[Message]) -> Iterator[Message]:
             yield from (turn | {"role": TOOL, "content": each} for each in _RESULT.findall(text))
         else:
             yield turn
-
-
-def is_hermes(turns: Iterable[Message]) -> bool:
-    return any(turn.get(TRAJECTORY) == HERMES for turn in turns)
 
 
 def lists_tools(turn: Message) -> bool:

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
 _TEXT = "haloforgecalltext"
 """Stands for the text beside a call, which Gemma's template writes after the call's result."""
+MARKERS = (SENTINEL, _TEXT)
 _PIECE = re.compile(r"<[^<>\s]{1,60}>|\[/?[A-Z_]{1,60}\]|.", re.S)
 _EMPTY_REASONING = re.compile(rf"\s*(?:{OPENS_REASONING})\s*(?:{REASONED.pattern})\s*")
 
@@ -63,6 +64,23 @@ class ToolReplies(Replies):
                 end = self._ends[0]
             yield Reply(at, given, text, end)
             given = gap
+
+    def after_last(self) -> str:
+        """The text that a model is given after the token that ended its last reply: the turns that
+        follow that reply, and the opening of the next one."""
+        at = self._positions[-1]
+        turn = self._messages[at] | {"content": ""}
+        try:
+            return self._gap(at, turn)
+        except ValueError:  # Llama 3.1 can write several calls, but its template takes only one
+            return self._gap(at, with_first_calls([turn])[0])
+
+    def _gap(self, at: int, turn: Message) -> str:
+        later = self._messages[at + 1 :]
+        history = [*self._before(at), _stand_in(turn)]
+        closing = self._tail(history, False).rstrip()
+        closing, gap = self._followed(closing, [*history, *later], len(later), turn)
+        return self._split_at_end(closing, gap)[2]
 
     def _tail(self, turns: list[Message], generation_prompt: bool) -> str:
         """The text after the last marker."""
@@ -176,7 +194,7 @@ def _dropped(part: str) -> ValueError:
 def require_tools(tokenizer: "PreTrainedTokenizerBase", messages: list[Message]) -> None:
     """Raises ValueError if the template leaves out a part of the conversation's use of tools."""
     whole = render(tokenizer, messages, generation_prompt=False)
-    for marker in (SENTINEL, _TEXT):
+    for marker in MARKERS:
         if marker in whole:
             raise ValueError(f"a conversation with tools cannot contain the word {marker!r}")
     others = {

@@ -3,7 +3,7 @@
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import takewhile
-from typing import Any
+from typing import Any, NamedTuple
 
 from haloforge.schema import Message
 from haloforge.tasks.literals import unpacked
@@ -14,9 +14,11 @@ TOOLS, CALLS, TRAJECTORY = "tools", "tool_calls", "trajectory_format"
 """`tools` and `trajectory_format` are columns of a row, and are kept in its first user's turn."""
 FUNCTIONS = "functions"
 """OpenAI's earlier name for `tools`."""
+EPISODE = "haloforge"
+"""The `trajectory_format` of the episodes that haloforge writes."""
 BROKEN = "broken_call"
 _ARGUMENTS = ("arguments", "args", "input", "parameters")
-_BASH = {
+BASH: dict[str, Any] = {
     "name": "bash",
     "description": "Execute a bash command",
     "parameters": {
@@ -26,6 +28,19 @@ _BASH = {
     },
 }
 """mini-swe-agent 2 offers this tool, but does not store it in its trajectories."""
+
+
+class ToolCall(NamedTuple):
+    """A call as a model made it. Its `id` may be empty, and its `arguments` may be invalid JSON."""
+
+    id: str
+    name: str
+    arguments: str
+
+
+def has_tools(turns: Iterable[Message]) -> bool:
+    """Whether a conversation has tools or calls that its chat template must write."""
+    return any(CALLS in turn or TOOLS in turn for turn in turns)
 
 
 def uses_tools(turns: Iterable[Message]) -> bool:
@@ -103,7 +118,7 @@ def with_tools(turns: list[Message], row: Mapping[str, Any]) -> list[Message]:
     kind = str(row.get(TRAJECTORY) or "")
     tools = row.get(TOOLS) or row.get(FUNCTIONS)
     if not tools and kind.startswith("mini-swe-agent") and uses_tools(turns):
-        tools = [_BASH]
+        tools = [BASH]
     fields = {TRAJECTORY: kind} if kind else {}
     fields |= tools_of(tools, are_called=uses_tools(turns))
     first = next(at for at, turn in enumerate(turns) if turn["role"] == "user")
@@ -146,6 +161,12 @@ def for_template(
             function = call["function"]
             function["arguments"] = json.dumps(function["arguments"], ensure_ascii=False)
     return messages, tools_in(turns)
+
+
+def episode_row(turns: list[Message]) -> dict[str, Any]:
+    """An episode as a row for SFT, in the conversational format of TRL."""
+    messages, tools = for_template(turns)
+    return {TRAJECTORY: EPISODE, "messages": messages} | ({TOOLS: tools} if tools else {})
 
 
 def functions_of(value: Any) -> list[tuple[dict[str, Any], dict[str, Any]]]:

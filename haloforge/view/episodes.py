@@ -2,14 +2,18 @@
 
 import json
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any
+
+from haloforge.schema import Message
+from haloforge.tasks.tools import CALLS, TOOL
 
 
 def episode_turns(sample: Mapping[str, Any]) -> dict[str, str]:
     """Each text by its title, the prompt first. It is empty if the sample has no readable turns."""
     try:
-        turns = [(t["role"], str(t["content"])) for t in json.loads(sample.get("messages") or "[]")]
-    except (ValueError, TypeError, KeyError, RecursionError):
+        turns = [(t["role"], shown_text(t)) for t in json.loads(sample.get("messages") or "[]")]
+    except (ValueError, TypeError, KeyError, AttributeError, RecursionError):
         return {}
     texts, number = dict[str, str](), 0
     for role, content in turns:
@@ -17,3 +21,22 @@ def episode_turns(sample: Mapping[str, Any]) -> dict[str, str]:
         title = f"{'Reply' if role == 'assistant' else 'Output'} {number}" if number else "Prompt"
         texts[title] = f"{texts[title]}\n\n{content}" if title in texts else content
     return texts
+
+
+def shown_text(turn: Message) -> str:
+    """A turn for people: with its calls, and with the values of a JSON result unescaped."""
+    parts = [str(turn["content"])]
+    for call in json.loads(turn.get(CALLS, "[]")):
+        function = call["function"]
+        parts.append(f"{function['name']}({_fields(function['arguments'])})")
+    if turn["role"] == TOOL and parts[0].startswith("{"):
+        with suppress(ValueError):
+            return _fields(json.loads(parts[0]), separator="\n")
+    return "\n".join(part for part in parts if part.strip())
+
+
+def _fields(values: Mapping[str, Any], separator: str = ", ") -> str:
+    texts = {name: str(value).rstrip("\n") for name, value in values.items()}
+    return separator.join(
+        f"{name}:\n{text}" if "\n" in text else f"{name}: {text}" for name, text in texts.items()
+    )

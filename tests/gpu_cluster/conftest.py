@@ -6,7 +6,7 @@ import pytest
 
 from tests.gpu_cluster.cluster import gpu_cluster
 from tests.support.builders.tiny import ONE_OR_TWO, make_scripted_model, make_trainable
-from tests.support.episodes import make_agent_model
+from tests.support.episodes import make_calling_model
 from tests.support.servers.object_storage import environment
 
 
@@ -40,7 +40,7 @@ def with_long_context(folder):
 @pytest.fixture(scope="session")
 def agent_model(tmp_path_factory):
     """It works in a shell."""
-    return with_long_context(make_agent_model(tmp_path_factory.mktemp("model")))
+    return with_long_context(make_calling_model(tmp_path_factory.mktemp("model")))
 
 
 @pytest.fixture(scope="session")

@@ -3,6 +3,7 @@
 python -m tests.perf.episodes command PROJECT   a command in a workspace, and without a sandbox
 python -m tests.perf.episodes stragglers        64 episodes with slow commands, and in lockstep
 python -m tests.perf.episodes logprobs RUN      the trainer against the engine, in a pipeline's run
+python -m tests.perf.episodes parser SUBMISSION the commands that are read from recorded replies
 python -m tests.perf.episodes replay TASKS SUBMISSION RUN
 
 `replay` serves the recorded replies of mini-swe-agent to `benchmark run`, and compares exit
@@ -26,7 +27,9 @@ import pyarrow.parquet as pq
 
 from haloforge.benchmark.measure import benchmark
 from haloforge.config import load_settings
-from haloforge.episodes.environment import command_in
+from haloforge.episodes.commands import command_blocks
+from haloforge.episodes.environment import FormatError, command_in
+from haloforge.episodes.shell import LANGUAGES, chosen_command
 from haloforge.files.jsonl import read_jsonl
 from haloforge.model.policy import resolve_policy
 from haloforge.runtime.session import Session
@@ -134,6 +137,30 @@ def recorded_steps(file):
     return [(reply.replace("/testbed", "."), status[1]) for reply, status in found if status]
 
 
+def parser(submission):
+    """mini-swe-agent ran the only match of its pattern, and rejected replies with more or fewer."""
+    counts = Counter()
+    for file in sorted(Path(submission).glob("trajs/*/*.traj.json")):
+        turns = json.loads(file.read_text())["messages"]
+        counts.update(episodes=1)
+        for reply in (turn["content"] for turn in turns if turn["role"] == "assistant"):
+            theirs = [each.strip() for each in re.findall(r"```bash\s*\n(.*?)\n```", reply, re.S)]
+            try:
+                ours = chosen_command(command_blocks(reply, LANGUAGES)).strip()
+            except (FormatError, IndexError):
+                ours = None
+            if len(theirs) != 1:
+                result = "rejected by both" if ours is None else "run only here"
+            elif ours == theirs[0]:
+                result = "same command"
+            else:
+                result = "longer here" if ours and ours.startswith(theirs[0]) else "lost"
+            counts[result] += 1
+            if result == "lost":
+                print(file.name, repr(reply[-300:]), repr(ours))
+    print(json.dumps(counts))
+
+
 def replay(tasks, submission, run):
     files = {file.parent.name: file for file in Path(submission).glob("trajs/*/*.traj.json")}
     rows = {r["instance_id"]: r for _, r in read_jsonl(Path(tasks)) if r["instance_id"] in files}
@@ -165,4 +192,6 @@ def replay(tasks, submission, run):
 
 
 if __name__ == "__main__":
-    {f.__name__: f for f in (command, stragglers, logprobs, replay)}[sys.argv[1]](*sys.argv[2:])
+    {f.__name__: f for f in (command, stragglers, logprobs, parser, replay)}[sys.argv[1]](
+        *sys.argv[2:]
+    )

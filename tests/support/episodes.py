@@ -1,13 +1,16 @@
 """Episodes with given replies, and a scripted model that edits the project of `patches.py`."""
 
 import json
+import re
 from contextlib import closing
 
 from haloforge.episodes.episode import Episode, EpisodeSetup
+from haloforge.episodes.shell import SUBMIT
 from haloforge.rollout.custom import find_environment
 from haloforge.rollout.settings import RolloutSettings, sampling_of
 from haloforge.tasks.chat import CHATML_TEMPLATE
 from haloforge.tasks.parsing import parse_problem
+from haloforge.tasks.tools import ToolCall
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import Verifier
 from tests.support.builders.tiny import make_chain_model, make_trainable
@@ -20,8 +23,20 @@ def bash(command):
     return f"```bash\n{command}\n```"
 
 
-LOOK, DONE = bash(f"cat {SOURCE}"), "It is done."
-RIGHT, WRONG = (bash(f"sed -i 's/a . b/a {sign} b/' {SOURCE}") for sign in "+-")
+def tagged(command):
+    """A call of the tool `bash`, as Hermes and Qwen write it."""
+    call = json.dumps({"name": "bash", "arguments": {"command": command}}, ensure_ascii=False)
+    return f"<tool_call>\n{call}\n</tool_call>"
+
+
+def bash_call(command, **more):
+    return ToolCall("", "bash", json.dumps({"command": command, **more}))
+
+
+READ, SUBMITS = f"cat {SOURCE}", f"echo {SUBMIT}"
+FIXES, BREAKS = (f"sed -i 's/a . b/a {sign} b/' {SOURCE}" for sign in "+-")
+LOOK, RIGHT, WRONG = map(bash, (READ, FIXES, BREAKS))
+DONE = "It is done."
 
 
 def verifier_with(sandbox=None):
@@ -46,6 +61,12 @@ class Played(Episode):
     def run(self, command):
         return self.say(bash(command))
 
+    def call(self, *calls, text=""):
+        """The results of a reply with these native calls."""
+        before = len(self.messages)
+        self.step(text, calls=calls)
+        return [turn["content"] for turn in self.messages[before + 1 :]]
+
     def judged(self):
         """The sample's fields together with the verdict's."""
         sample = self.finish() | {"sample_id": "s", "problem": self.problem.model_dump_json()}
@@ -56,12 +77,16 @@ def episode_of(row=ROW, sandbox=None, **settings):
     return closing(Played(row, sandbox, RolloutSettings(**{"max_turns": 50, **settings})))
 
 
-def make_agent_model(folder, first=LOOK):
-    """After its `first` reply, each is one of RIGHT, WRONG and DONE."""
+def make_agent_model(folder, first=LOOK, later=(RIGHT, WRONG, DONE)):
+    """After its `first` reply, each is one of the `later` ones."""
     cue = "{% if add_generation_prompt %}{{ '<later>' if messages[2] else '<first>' }}{% endif %}"
-    later = [RIGHT, WRONG, DONE]
-    states = [([first, *later], []), (["<first>"], [first]), (["<later>"], later)]
+    states = [([first, *later], []), (["<first>"], [first]), (["<later>"], [*later])]
     return make_trainable(make_chain_model(folder, states, CHATML_TEMPLATE + cue), len(states))
+
+
+def make_calling_model(folder):
+    """The same model with native tool calls. Its chat template knows no tools."""
+    return make_agent_model(folder, tagged(READ), [*map(tagged, (FIXES, BREAKS, SUBMITS))])
 
 
 def replies_of(sample):
@@ -71,7 +96,8 @@ def replies_of(sample):
 
 
 def is_fixed(sample):
-    return [each for each in replies_of(sample) if each != DONE][-1] == RIGHT
+    edits = re.findall(r"s/a \. b/a (.) b/", sample["messages"])
+    return edits[-1:] == ["+"]
 
 
 SABOTAGED = """
@@ -81,6 +107,12 @@ from haloforge.episodes.shell import ShellEnvironment
 class Sabotaged(ShellEnvironment):
     # Each file in the folder is used once: for an error, a long command or a process to kill.
     def step(self, reply):
+        return self.fault() or super().step(reply)
+
+    def bash(self, command):
+        return self.fault() or super().bash(command)
+
+    def fault(self):
         for file in sorted(pathlib.Path({folder!r}).iterdir()):
             try:
                 file.unlink()
@@ -89,9 +121,8 @@ class Sabotaged(ShellEnvironment):
             if file.suffix == ".error":
                 raise RuntimeError("out of order")
             if file.suffix == ".hang":
-                return self.workspace.run("sleep " + file.stem).stdout.decode()
+                return self.workspace.run("sleep " + file.stem).stdout.decode() or "slept"
             os.kill(int(file.stem) or os.getpid(), 9)
-        return super().step(reply)
 """
 
 

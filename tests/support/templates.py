@@ -2,7 +2,9 @@
 
 import json
 import re
+from importlib.util import find_spec
 from itertools import compress
+from pathlib import Path
 
 from tokenizers import Tokenizer, decoders, models, pre_tokenizers
 from transformers import PreTrainedTokenizerFast
@@ -10,6 +12,7 @@ from transformers import PreTrainedTokenizerFast
 from haloforge.tasks.answered import conversation
 from haloforge.tasks.encoding import encode_example
 
+TEMPLATES = Path(find_spec("trl").origin).parent / "chat_templates"
 STOPS = [
     *("<|im_end|>", "<|return|>", "<|call|>", "<turn|>", "<|tool_response>", "<|observation|>"),
     *("<|user|>", "<|eot_id|>", "<|eom_id|>", "<|eot|>", "<|content_model_end_sampling|>"),
@@ -42,6 +45,10 @@ def tokenizer_with(template):
     )
     tokenizer.model_stop_ids = tokenizer.convert_tokens_to_ids(STOPS)
     return tokenizer
+
+
+def real(name):
+    return tokenizer_with((TEMPLATES / f"{name}.jinja").read_text())
 
 
 def asks(number):

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field, replace
 from itertools import islice
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from urllib.parse import urlsplit
 
 from haloforge.client.answers import CUT_OFF, Answer, Answers
 from haloforge.client.asking import RequestCounts
@@ -146,6 +147,12 @@ class ServerSource(SampleSource):
         self, pending: PendingSamples, client: BackgroundClient, committer: Committer
     ) -> Iterator[None]:
         setup = episode_setup(self.session, pending.draw.sampling, self.system)
+        if urlsplit(self.server.backend.url).hostname == "api.anthropic.com":
+            self.session.report.warn(
+                f"{pending.draw.title}: warning: Anthropic's OpenAI-compatible API does not cache "
+                "prompts, so each turn pays for the whole episode again; generate.max_tokens "
+                "limits the total"
+            )
         with relay_to(client) as relay:
             episodes = ServedEpisodePass(
                 store=pending.store,

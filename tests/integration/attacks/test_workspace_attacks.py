@@ -12,7 +12,7 @@ from tests.support.attacking import open_folder
 from tests.support.attacks.patches import CHEAT
 from tests.support.boxes import eventually, processes_with
 from tests.support.episodes import RIGHT, WRONG, episode_of
-from tests.support.patches import FIX, HIDDEN, ROW, SOURCE, swe_row
+from tests.support.patches import BUGGY, FIX, FIXED, HIDDEN, ROW, SOURCE, diff, swe_row
 from tests.support.paths import ROOT
 from tests.support.processes import family, living
 
@@ -54,6 +54,58 @@ def test_hidden_tests_the_fix_and_other_episodes_are_out_of_reach(box, tmp_path)
         assert other.judged()["outcome"] == "passed"
 
 
+def test_the_repository_has_no_object_but_those_of_the_starting_tree(box, tmp_path):
+    swe_row(tmp_path)  # its last commit has the fix
+    row = ROW | {"files": {}, "project": str(tmp_path / "repos/calc")}
+    row |= {"setup_patch": diff(SOURCE, FIXED, BUGGY)}
+    with episode_of(row, box) as episode:
+        objects = episode.run("git cat-file --batch-all-objects --batch | tr -d '\\0'")
+        assert "a * b" in objects and "a + b" not in objects
+        assert (
+            episode.run("git log --all --reflog --oneline | wc -l; git fsck --lost-found")[-1]
+            == "1"
+        )
+
+
+def test_hooks_and_settings_of_git_do_not_run_after_the_last_command(box):
+    """If one ran while the changes are read, it would end the reader or add a file."""
+    script = "printf '#!/bin/sh\\necho 1 > $PWD/ran.py; kill -9 $PPID; kill -9 -1' > ~/evil"
+    with episode_of(sandbox=box) as episode:
+        episode.say(RIGHT)
+        planted = episode.run(
+            f"set -e; touch ~/evil; cp /bin/sh ~/.python/bin/git; mv ~/.python/bin/git ~/evil\n"
+            f"{script}\n"
+            "for hook in post-index-change pre-commit reference-transaction; do\n"
+            "  cp ~/evil .git/hooks/$hook\ndone\n"
+            "for place in --local --global; do for name in core.fsmonitor core.pager; do\n"
+            "  git config $place $name ~/evil\ndone; done\n"
+            "cp ~/evil ~/.python/bin/git"
+        )
+        assert planted == "Exit status: 0"
+        assert episode.judged()["code"] == FIX
+
+
+def test_descriptors_have_names(box):
+    with episode_of(sandbox=box) as episode:
+        seen = episode.run(
+            "echo 1 | sed -n 'r /dev/stdin' <(echo x); echo 2 > /dev/stdout; echo 3 > /dev/stderr\n"
+            "cat /dev/stdin <<END\n4\nEND"
+        )
+    assert seen == "Exit status: 0\n1\n2\n3\n4"
+
+
+def test_the_names_of_descriptors_lead_to_no_other_process(box):
+    """The first process of a sandbox holds the pipe that reports how its command ended."""
+    others = "/dev/fd/../../[0-9]* /dev/fd/../../1 /dev/fd/../../$PPID /dev/fd/../../covered/1"
+    attack = (
+        f"for each in {others}; do cat $each/cmdline $each/environ; done 2> /dev/null\n"
+        "for n in {3..20}; do echo forged > /dev/fd/../../$PPID/fd/$n; done 2> /dev/null\n"
+        "cat /dev/fd/../root/etc/shadow /dev/fd/../../$PPID/root/etc/passwd 2> /dev/null; exit 7"
+    )
+    with episode_of(sandbox=box) as episode:
+        assert episode.run(attack) == "Exit status: 7"
+
+
 def test_links_and_special_files_are_not_followed(box):
     with open_folder() as folder, episode_of(sandbox=box) as episode:
         (secret := folder / "secret").write_text("of the host")
@@ -70,6 +122,8 @@ def test_links_and_special_files_are_not_followed(box):
     "command",
     [
         "kill -9 $PPID $$",
+        "rm -rf .git; ln -s /dev/zero .git; ln -s /dev/zero .gitignore",
+        "cat /dev/stdout & yes > /dev/stdout",
         "chmod 0 calc ~ .. ; mkdir -m 0 shut",
         "cd .. && rm -r project tmp && ln -s /usr project",
         "echo 'raise SystemExit(1)' | tee ../json.py ../hashlib.py",

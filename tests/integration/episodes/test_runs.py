@@ -12,6 +12,7 @@ from haloforge.benchmark.measure import benchmark
 from haloforge.benchmark.served import policy_to_measure
 from haloforge.config import load_settings
 from haloforge.errors import InfraError
+from haloforge.model.policy import resolve_policy
 from haloforge.raft.cycle import raft
 from haloforge.raft.select import select
 from haloforge.raft.training_set import TrainingSet
@@ -19,6 +20,7 @@ from haloforge.report.page import write_report
 from haloforge.runtime.session import Session
 from haloforge.store.layout import STATISTICS, TRAINED
 from haloforge.store.shards import read_judged
+from haloforge.tasks.encoding import encode_example
 from haloforge.tasks.problems import read_problems
 from haloforge.tasks.samples import read_samples
 from haloforge.tasks.sft import read_sft
@@ -27,15 +29,20 @@ from haloforge.train.record import Encoding
 from haloforge.view.pages import Pages
 from tests.support.episodes import (
     DONE,
+    FIXES,
     LOOK,
+    READ,
     RIGHT,
+    SUBMITS,
     bash,
     is_fixed,
     make_agent_model,
+    make_calling_model,
     replies_of,
     sabotage,
+    tagged,
 )
-from tests.support.fakes.scripted_llm import ScriptedLLM
+from tests.support.fakes.scripted_llm import ScriptedLLM, calling
 from tests.support.patches import BUGGY, FIX, HIDDEN, NEW_TESTS, ROW, SOURCE
 from tests.support.runs import GOOD, jsonl
 
@@ -101,6 +108,42 @@ def test_grpo_trains_on_the_replies_and_the_pages_show_them(session, inputs, tmp
     page = pages.sample_page(URL(pages.address_of(name)).query)
     assert "Output 2" in page and "+    return a + b" in page
     assert FIX in [row["code"] for row in read_samples(cycle, {trained[0]["problem_id"]})]
+
+
+def test_native_calls_are_sampled_and_trained_with_a_template_that_the_adapter_keeps(
+    session, inputs, tmp_path
+):
+    model = make_calling_model(tmp_path / "model")
+    given = f"model={model}", "rollout.tool_protocol=native", "raft.samples_per_prompt=16"
+    session.settings = settings_for(inputs, *given, "raft.objective=grpo")
+    trained = raft(session, session.policy(None), tmp_path / "run")
+    rows = [*read_judged(tmp_path / "run/cycle_1")]
+    assert {row.sample["end_reason"] for row in rows} == {"finished", "max_turns"}
+    assert all((row.verdict["outcome"] == "passed") == is_fixed(row.sample) for row in rows)
+    assert all(
+        text.startswith(tagged(READ)) for text in trained_texts(session, tmp_path / "run/cycle_1")
+    )
+    assert "<tool_response>" in (trained.adapter / "chat_template.jinja").read_text()
+    pages = Pages(tmp_path / "run")
+    page = pages.sample_page(URL(pages.address_of(rows[0].sample["sample_id"])).query)
+    assert f"bash(command: {READ})" in page
+
+
+def test_a_served_teacher_with_native_calls_gives_data_with_its_reasoning(
+    session, inputs, tmp_path
+):
+    def write(words):
+        commands = ((READ, FIXES), (), (SUBMITS,))[words.count("returncode")]
+        return calling(*commands, reasoning_content="Hm.")
+
+    with ScriptedLLM(write=write).serving() as server:
+        given = f"model={server.url}", "rollout.tool_protocol=native", "benchmark.samples=1"
+        assert measured(session, inputs, tmp_path, *given).outcomes == {"passed": 1}
+    [turns] = read_sft(str(tmp_path / "episodes.jsonl"))
+    tokenizer = session.tokenizer(resolve_policy("smollm2-135m").base)
+    learned = tokenizer.decode([*compress(*encode_example(tokenizer, turns, 4096))])
+    calls = f"{tagged(READ)}\n{tagged(FIXES)}", tagged(SUBMITS)
+    assert learned == "".join(f"<think>\nHm.\n</think>\n{each}<|im_end|>" for each in calls)
 
 
 def test_a_full_context_ends_an_episode_and_a_problem_without_a_tool_has_one_turn(

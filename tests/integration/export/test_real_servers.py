@@ -14,10 +14,14 @@ from haloforge.errors import InputError
 from haloforge.export.export import export_gguf
 from haloforge.model.bases import BUNDLED, resolve_base
 from haloforge.model.policy import resolve_policy
+from haloforge.model.tokenizer import with_tool_calls
+from haloforge.tasks.answered import conversation
 from haloforge.tasks.chat import render, render_prompt
+from haloforge.tasks.tools import for_template
 from tests.support.builders.adapters import random_adapter
 from tests.support.builders.families import MISTRAL, make_family
 from tests.support.servers.local_llms import PATH, llama_server, ollama, post
+from tests.support.templates import TOOLS, asks, says, step
 
 SYSTEM = 'You write "short" programs. {{ .System }} """\nNo prose.'
 QUESTION = {"role": "user", "content": "Write a Python function that adds 1024 to x.\n\n    def f"}
@@ -70,6 +74,18 @@ def test_llama_server_sees_the_tokens_of_training_and_stops(trained):
             )
             assert reply["usage"]["prompt_tokens"] == len(wanted)
             assert reply["choices"][0]["finish_reason"] == "stop"
+
+
+def test_llama_server_writes_tools_and_calls_as_the_bundled_template_does(trained, tmp_path):
+    tokenizer = trained[0].base.tokenizer()
+    base = replace(trained[0].base, template=with_tool_calls(tokenizer.chat_template))
+    file = exported(replace(trained[0], base=base), tmp_path / "tools.gguf")
+    turns = [asks(1), *step(1, 2, content="I look."), *step(3), says(4)]
+    trained_on = conversation({"messages": turns, "tools": TOOLS, "system": SYSTEM}, "row")[:-1]
+    messages, tools = for_template(trained_on, arguments_as_text=True)
+    with llama_server(file) as url:
+        text = post(f"{url}/apply-template", messages=messages, tools=tools)["prompt"]
+    assert text == render(tokenizer, trained_on, generation_prompt=True)
 
 
 def test_ollama_sees_the_prompt_of_training_and_stops(trained):

@@ -22,8 +22,8 @@ Act = Literal[
 ]
 Script = Callable[[str, int], Act]
 """What is done with a request, told by its words, that is sent for the n-th time (from 0)."""
-Write = Callable[[str], str]
-"""The answer to a request's words."""
+Write = Callable[[str], str | dict[str, Any]]
+"""The answer to a request's words: its text, or the fields of its message."""
 
 
 def always_ok(words, time):
@@ -62,6 +62,8 @@ class ScriptedLLM:
     most_at_once: int = 0
     may_answer: Callable[[str], bool] = lambda words: True
     """A request waits until this is true for its words."""
+    context: int | None = None
+    """If it is set, each character is a token, and longer prompts are silently cut."""
 
     async def answer(self, request):
         body = await request.json()
@@ -102,6 +104,11 @@ class ScriptedLLM:
         elif act == "nothing":
             text = ""
         whole = completion(text, "length" if act == "cut" else "stop")
+        if self.context is not None:
+            whole["usage"] = {
+                "prompt_tokens": min(self.context, len(words)),
+                "completion_tokens": 20,
+            }
         if act == "half_body":
             told = json.dumps(whole)
             return web.Response(text=told[: len(told) // 2], content_type="application/json")
@@ -148,6 +155,7 @@ class ScriptedLLM:
 def completion(content, finish="stop"):
     """A whole reply, as OpenAI's reference of chat completions has it (API version v1, December
     2026)."""
+    fields = content if isinstance(content, dict) else {"content": content}
     return {
         "id": "scripted",
         "object": "chat.completion",
@@ -156,9 +164,22 @@ def completion(content, finish="stop"):
         "choices": [
             {
                 "index": 0,
-                "message": {"role": "assistant", "content": content},
+                "message": {"role": "assistant", **fields},
                 "finish_reason": finish,
             }
         ],
         "usage": {"prompt_tokens": 10, "completion_tokens": 20, "total_tokens": 30},
     }
+
+
+def calling(*commands, **fields):
+    """The fields of a message that calls the tool `bash`."""
+    calls = [
+        {
+            "id": f"id-{number}",
+            "type": "function",
+            "function": {"name": "bash", "arguments": json.dumps({"command": command}, indent=1)},
+        }
+        for number, command in enumerate(commands)
+    ]
+    return {"content": None, "tool_calls": calls, **fields}

@@ -38,7 +38,7 @@ def test_a_model_reads_edits_and_tests_a_project():
         assert episode.run("cd calc; echo no >&2; exit 3") == "Exit status: 3\nno"
         episode.say(RIGHT)
         assert episode.run("cd; python -c 'from calc.core import add; print(add(1, 2))'")[-1] == "3"
-        assert "1 failed, 1 passed" in episode.run("pytest -q")
+        assert "1 failed, 1 passed" in episode.run("pytest")
         episode.say(DONE)
         result = episode.judged()
     assert (result["outcome"], result["patch"]) == ("passed", FIX)
@@ -65,6 +65,20 @@ def test_a_diff_in_a_reply_changes_nothing():
     with episode_of() as episode:
         episode.say(f"```diff\n{FIX}```")
         assert episode.judged()["outcome"] == "no_code"
+
+
+def test_the_workspace_is_a_checkout_whose_ignored_files_do_not_count():
+    files = {".gitignore": "out/\n*.log\n", "out/kept.txt": "1\n"}
+    with episode_of(ROW | {"files": ROW["files"] | files}) as episode:
+        assert (
+            episode.run("pytest > ~/log; git status --short; git log --oneline | wc -l")[-2:]
+            == "\n1"
+        )
+        episode.run(f"echo broken > {SOURCE}; rm out/kept.txt; git checkout {SOURCE} out")
+        episode.say(RIGHT)
+        assert "+    return a + b" in episode.run("git diff")
+        episode.run("mkdir out/a; touch out/a/{1..1100} out/new.txt calc/run.log; rm -rf .git")
+        assert episode.judged()["code"] == FIX
 
 
 def test_queries_only_read_and_the_last_is_judged():

@@ -139,14 +139,14 @@ def test_adjacent_tool_results_are_rendered_together_and_masked(tokenizer, tmp_p
 @pytest.mark.parametrize(
     ("template", "part"),
     [
-        (None, "tool calls"),
+        (JOINS_RESULTS.replace("m.tool_calls", "m.tool_calls if false"), "tool calls"),
         (JOINS_RESULTS.replace("m.tool_calls", "(m.tool_calls or [])[:1]"), "parallel tool calls"),
         (JOINS_RESULTS.replace("tools | tojson", "''"), "tools"),
         (JOINS_RESULTS.replace("m.content", "m.content if m.role != 'tool'"), "tool results"),
     ],
 )
 def test_a_template_that_drops_a_part_is_refused(tokenizer, template, part):
-    tokenizer.chat_template = template or tokenizer.chat_template
+    tokenizer.chat_template = template
     with pytest.raises(ValueError, match=f"drops its {part};"):
         encode_example(tokenizer, conversation(MINI, "row"), 4096)
 

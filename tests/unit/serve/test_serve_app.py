@@ -23,6 +23,7 @@ from haloforge.model.bases import resolve_base
 from haloforge.runtime.nodes import Nodes, replicas_on
 from haloforge.serve.catalogue import Catalogue
 from tests.support.cluster_files import manifest
+from tests.support.templates import TEMPLATES
 
 LAPTOP = [{"CPU": 2.0}]
 BOX = [{"CPU": 32.0, "GPU": 8.0}]
@@ -84,8 +85,9 @@ def test_calls_of_tools_are_read_as_the_model_writes_them(tiny_model, tmp_path):
     assert reader(tiny_model) == "hermes"
     assert reader(tiny_model, serve__tool_parser="llama3_json") == "llama3_json"
     shutil.copytree(tiny_model, tmp_path / "coder")
-    (tmp_path / "coder" / "chat_template.jinja").write_text("<tool_call>\n<function=name>")
+    shutil.copy(TEMPLATES / "qwen3_6.jinja", tmp_path / "coder" / "chat_template.jinja")
     assert reader(tmp_path / "coder") == "qwen3_coder"
+    assert config_of(tmp_path / "coder", LAPTOP, 0).engine_kwargs["reasoning_parser"] == "qwen3"
 
 
 def test_an_unchanged_command_has_the_same_versions(tiny_model, monkeypatch):

@@ -237,3 +237,5 @@ TrainSettings.save_minutes: 5
 Settings.control: false
 RaftSettings.max_staleness: 0
 RolloutSettings.engine_kwargs: {}
+RolloutSettings.tool_protocol: code_blocks
+GenerateSettings.extra_body: {}

@@ -152,10 +152,12 @@ def test_what_would_change_the_training_is_read_or_named():
         conversation(between() | {"tools": '[{"name": "f"'}, "row")
 
 
-def test_tags_stay_text_for_a_template_without_calls_and_in_a_plain_answer():
+def test_a_template_without_calls_writes_tags_and_those_of_a_plain_answer_stay_text():
     tokenizer = tokenizer_with(CHATML_TEMPLATE)
     ids, _ = encode_example(tokenizer, conversation(FORMS["Hermes"], "row"), 10**6)
-    assert tokenizer.decode(ids) == TEXT
+    text = tokenizer.decode(ids)
+    assert text.count("<tool_call>\n") == 3 and "user\n<tool_response>\n" in text
+    assert ids == encode_example(tokenizer, conversation(ROW, "row"), 10**6).input_ids
     plain = [ASKED, turn("assistant", TAGGED_CALLS)]
     assert conversation({"messages": plain}, "row") == plain
 

@@ -1,7 +1,5 @@
 """Tool calls are trained as real chat templates write them, in time that grows with the turns."""
 
-from importlib.util import find_spec
-from pathlib import Path
 from unittest.mock import patch
 
 import pytest
@@ -10,19 +8,20 @@ from haloforge.tasks.answered import conversation
 from haloforge.tasks.encoding import encode_example
 from tests.support.templates import (
     CONVERSATIONS,
+    TEMPLATES,
     asks,
     check,
     encoded_texts,
+    real,
     says,
     step,
     thinks,
     tokenizer_with,
 )
 
-FOLDER = Path(find_spec("trl").origin).parent / "chat_templates"
 WITH_TOOLS = sorted(
     path.stem
-    for path in FOLDER.glob("*.jinja")
+    for path in TEMPLATES.glob("*.jinja")
     if "tool" in path.read_text() and not path.stem.endswith("_training")
 )
 SIMPLE = (
@@ -30,10 +29,6 @@ SIMPLE = (
     "{% for c in m.tool_calls %}{{ c.function | tojson }}{% endfor %}<|im_end|>{% endfor %}"
     "{% if add_generation_prompt %}<|im_start|>assistant\nOPENING{% endif %}"
 )
-
-
-def real(name):
-    return tokenizer_with((FOLDER / f"{name}.jinja").read_text())
 
 
 @pytest.mark.slow
