@@ -46,6 +46,7 @@ _COMMANDS = {
     "serve": ("serve:serve_command", "Serve models with an OpenAI-compatible API."),
     "setup": ("setup:setup_command", "Install the tested packages after `pip install`."),
     "sft": ("sft:sft_group", "Run supervised fine-tuning (SFT)."),
+    "solve": ("solve:solve_command", "Let a model work on a task in your checkout."),
     "study": ("study:study_command", "Run the pipeline with several seeds and pool them."),
     "submit": ("submit:submit_command", "Run a stage as a job on a Ray cluster."),
     "verify": ("verify:verify_command", "Score stored completions or reference solutions."),

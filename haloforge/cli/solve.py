@@ -1,0 +1,73 @@
+"""`halo-forge solve`."""
+
+import sys
+from pathlib import Path
+from typing import Any
+
+import click
+
+from haloforge.cli.options import FOLDER, setting, settings_of, settings_options
+from haloforge.cli.starting import say_starting
+from haloforge.console.output import to_stderr
+from haloforge.console.sanitize import visible
+from haloforge.errors import HaloforgeError, InputError
+
+
+@click.command("solve")
+@click.argument("task")
+@click.argument("folder", type=FOLDER, default=".")
+@setting(
+    "model",
+    "The agent: an adapter, a model folder, a Hugging Face id, or an OpenAI-compatible address.",
+)
+@setting("benchmark.served_model", "The model's name on its server.  [default: the first one]")
+@click.option("--test", "test_command", help="A shell command that must pass after the change.")
+@click.option(
+    "--samples",
+    type=click.IntRange(min=1),
+    default=1,
+    show_default=True,
+    help="The maximum number of attempts. It stops at the first change that passes --test.",
+)
+@setting("verify.environment", "Libraries for the project, from `halo-forge env prepare`.")
+@click.option("--apply", is_flag=True, help="Write the change into FOLDER, unless it fails --test.")
+@settings_options
+def solve_command(
+    task: str, folder: Path, test_command: str | None, samples: int, apply: bool, **options: Any
+) -> None:
+    """Lets a model work on TASK in a sandboxed copy of FOLDER, and prints its diff.
+
+    FOLDER is the current folder by default, and only --apply changes it. Each turn is shown on
+    standard error. The exit status is 1 if the model changed nothing, or if --test fails.
+
+    \b
+    Example:
+        halo-forge solve "Make parse() accept empty lines" --model models/agent --test pytest
+    """
+    from haloforge.benchmark.served import policy_to_measure
+    from haloforge.runtime.local_session import session_without_training
+    from haloforge.stages import solving
+    from haloforge.stages.checkout import apply_changes
+    from haloforge.store.storage import is_served
+    from haloforge.verify.storage.snapshots import project_tree
+
+    settings = settings_of(**options, defaults={"rollout.max_turns": solving.MAX_TURNS})
+    if settings.model is None:
+        raise InputError("no model is named: give --model")
+    if settings.rollout.max_turns == 1 or settings.rollout.environment:
+        raise InputError("solve needs rollout.max_turns above 1, and no rollout.environment")
+    problem = solving.problem_in(folder, task, test_command)
+    if not is_served(settings.model):
+        say_starting(settings)
+    with session_without_training(settings, local=is_served(settings.model)) as session:
+        policy = policy_to_measure(session, settings.model)
+        session.settings = solving.with_agent_defaults(settings, policy)
+        best = solving.Solver(session, policy, problem, test_command).best_of(samples)
+    click.echo(visible(best.diff) if sys.stdout.isatty() else best.diff, nl=False, color=True)
+    if not best.changes:
+        raise HaloforgeError("the model changed nothing")
+    if not best.is_accepted:
+        raise HaloforgeError("no change passes the tests" + ", so none was applied" * apply)
+    if apply:
+        apply_changes(folder, project_tree(problem.project or ""), best.changes)
+        to_stderr(f"applied to {folder}")

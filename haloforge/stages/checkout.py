@@ -1,0 +1,33 @@
+"""Writes a model's changes into the user's checkout."""
+
+from pathlib import Path
+
+from haloforge.errors import InputError
+from haloforge.paths import is_inside
+from haloforge.verify.edits.draft import Changes
+from haloforge.verify.storage.trees import Tree
+
+
+def apply_changes(folder: Path, before: Tree, changes: Changes) -> None:
+    """`before` has the files as the model saw them. Raises InputError, before anything is written,
+    if a file differs from that now, or is no ordinary file of the project."""
+    folder = folder.resolve()
+    for name in changes:
+        _require_writable(folder, name, before.get(name))
+    # Removals come first, since a new folder may take the name of a removed file.
+    for name, content in sorted(changes.items(), key=lambda change: change[1] is not None):
+        path = folder / name
+        if content is None:
+            path.unlink()
+        else:
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_bytes(content)
+
+
+def _require_writable(folder: Path, name: str, before: bytes | str | None) -> None:
+    path = folder / name
+    if not is_inside(name) or ".git" in name.lower().split("/") or path.resolve() != path:
+        raise InputError(f"{path}: expected an ordinary file, not a link; nothing was applied")
+    now = path.read_bytes() if path.is_file() else None
+    if now != before or (now is None and path.exists()):
+        raise InputError(f"{path} is not as the model saw it; nothing was applied")

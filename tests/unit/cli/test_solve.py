@@ -1,0 +1,80 @@
+"""`halo-forge solve` with a served model, and what such a model is sent in an episode."""
+
+import pytest
+from click.testing import CliRunner
+
+from haloforge.cli.main import cli
+from haloforge.errors import HaloforgeError, InfraError, InputError, ResourceError
+from haloforge.stages.checkout import apply_changes
+from tests.support.episodes import BREAKS, FIXES, READ, SUBMITS, bash
+from tests.support.fakes.scripted_llm import ScriptedLLM, calling
+from tests.support.patches import BUGGY, FILES, FIX, FIXED, SOURCE, git
+from tests.support.shop import write_project
+
+pytestmark = pytest.mark.compiler
+TEST = "python -c 'from calc.core import add; assert add(1, 2) == 3'"
+
+
+@pytest.fixture
+def project(tmp_path):
+    write_project(tmp_path / "calc", FILES | {".env": "KEY=secret"})
+    git(tmp_path / "calc", "init", "-q")
+    return tmp_path / "calc"
+
+
+def solve(project, replies, *options, **server):
+    replies = iter(replies)
+    with ScriptedLLM(write=lambda _: next(replies), **server).serving() as llm:
+        words = ["solve", "Fix add.", str(project), "--model", llm.url, *options]
+        return CliRunner().invoke(cli, words), llm
+
+
+def test_the_diff_is_printed_and_the_checkout_stays(project):
+    first = calling(READ, "cat .env", reasoning_content="Hm.")
+    extra = "--set", "generate.extra_body={reasoning_effort: low}"
+    result, llm = solve(project, [first, "", calling(FIXES), calling(SUBMITS)], *extra)
+    assert (result.exit_code, result.stdout) == (0, FIX), result.exception
+    assert f"bash(command: {READ})" in result.stderr and "secret" not in result.stderr
+    assert (project / SOURCE).read_text() == BUGGY
+    body = llm.bodies[-1]
+    assert body["reasoning_effort"] == "low" and body["tools"][0]["function"]["name"] == "bash"
+    question, reply, _, second, empty, error, *_ = body["messages"]
+    assert question.keys() == {"role", "content"}
+    assert reply == first | {"role": "assistant", "content": ""}
+    assert (second["role"], second["tool_call_id"]) == ("tool", "id-1")
+    assert empty["content"] and error["content"].startswith("Format error")
+
+
+def test_the_first_change_that_passes_is_applied(project):
+    replies = [calling(SUBMITS), calling(BREAKS, SUBMITS), calling(FIXES, SUBMITS)]
+    result, llm = solve(project, replies, "--test", TEST, "--samples", "5", "--apply")
+    assert (result.exit_code, result.stdout, len(llm.bodies)) == (0, FIX, 3), result.exception
+    assert "the tests failed" in result.stderr and (project / SOURCE).read_text() == FIXED
+
+
+def test_a_change_that_fails_is_printed_but_not_applied(project):
+    blocks = "--set", "rollout.tool_protocol=code_blocks"
+    result, _ = solve(project, [bash(BREAKS), "Done."], "--test", TEST, "--apply", *blocks)
+    assert type(result.exception) is HaloforgeError and "+    return a - b" in result.stdout
+    assert (project / SOURCE).read_text() == BUGGY
+
+
+def test_a_server_that_cuts_the_conversation_is_noticed(project):
+    result, llm = solve(project, [calling("seq -f 'word %g' 50")] * 9, context=1500)
+    assert isinstance(result.exception, ResourceError)
+    assert "OLLAMA_CONTEXT_LENGTH" in str(result.exception) and len(llm.bodies) == 5
+
+
+def test_a_failed_request_is_no_failure_of_the_model(project):
+    result, _ = solve(project, [], "--set", "generate.retries=0", script=lambda *_: "500")
+    assert isinstance(result.exception, InfraError) and "scripted 500" in str(result.exception)
+
+
+@pytest.mark.parametrize(
+    "name", [".env", ".git/config", "link/new.py", "../out.py", "calc", SOURCE]
+)
+def test_nothing_is_applied_over_a_file_that_the_model_did_not_see(project, name):
+    (project / "link").symlink_to(project.parent)
+    with pytest.raises(InputError, match="nothing was applied"):
+        apply_changes(project, {SOURCE: b"older"}, {"first.py": b"1", name: b"new"})
+    assert not (project / "first.py").exists()
