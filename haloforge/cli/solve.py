@@ -62,7 +62,11 @@ def solve_command(
     with session_without_training(settings, local=is_served(settings.model)) as session:
         policy = policy_to_measure(session, settings.model)
         session.settings = solving.with_agent_defaults(settings, policy)
-        best = solving.Solver(session, policy, problem, test_command).best_of(samples)
+        try:
+            best = solving.Solver(session, policy, problem, test_command).best_of(samples)
+        except KeyboardInterrupt:  # the usual message would promise to resume
+            to_stderr("halo-forge: stopped; nothing was changed")
+            sys.exit(130)
     click.echo(visible(best.diff) if sys.stdout.isatty() else best.diff, nl=False, color=True)
     if not best.changes:
         raise HaloforgeError("the model changed nothing")

@@ -31,7 +31,7 @@ class Answer:
     input_tokens: int
     output_tokens: int
     room: int | None = None
-    fields: dict[str, Any] = field(default_factory=dict)
+    fields: dict[str, Any] = field(default_factory=dict, hash=False)
     """The tool calls and the reasoning of the server's message, as it wrote them."""
 
     @property

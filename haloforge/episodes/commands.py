@@ -8,8 +8,9 @@ import re
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Sequence
+from dataclasses import replace
 
-from haloforge.verify.extraction.blocks import INLINE, MARGIN, Block, answer_text
+from haloforge.verify.extraction.blocks import MARGIN, Block, answer_text, blocks
 
 _FENCE_MARKS = r"(?P<fence>`{3,}+|~{3,}+)[ \t]*+"
 _FENCE = re.compile(rf"[ \t>]*+{_FENCE_MARKS}(?P<info>.*)")
@@ -32,7 +33,8 @@ def command_blocks(reply: str, languages: Sequence[str]) -> list[Block]:
             block, number = lines.block(number, opened)
             found.append(block)
         number += 1
-    found = found or [Block(tag.lower(), f"{code}\n", True) for tag, code in INLINE.findall(text)]
+    # Small models also write a block in one line, or its language in the second.
+    found = found or [replace(block, tag=block.tag.lower()) for block in blocks(text)]
     return [block for block in found if block.tag in languages and block.code.strip()]
 
 

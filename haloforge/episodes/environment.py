@@ -11,7 +11,6 @@ from haloforge.errors import InputError
 from haloforge.rollout.settings import EpisodeConfig
 from haloforge.sandbox.limits import FILES_PER_MIB
 from haloforge.schema import Problem, is_inside
-from haloforge.verify.extraction.blocks import answer_text, blocks
 from haloforge.verify.limits import compile_limits
 from haloforge.verify.project.judge import OPEN_FILES
 from haloforge.verify.workplaces import Workplace
@@ -71,6 +70,4 @@ class Environment(Protocol):
 
 def command_in(reply: str, *languages: str) -> str | None:
     """The first closed code block in one of these languages, outside of the reasoning."""
-    found = command_blocks(reply, languages) or blocks(answer_text(reply))
-    closed = (each for each in found if each.closed and each.code.strip())
-    return next((each.code for each in closed if each.tag.lower() in languages), None)
+    return next((each.code for each in command_blocks(reply, languages) if each.closed), None)

@@ -70,7 +70,7 @@ class ShellEnvironment:
     def _require_done(self, said: str) -> None:
         if not said.strip() or _ATTEMPT.search(said):
             raise FormatError(f"Your reply has no command that could run. {_ONE_BLOCK}")
-        if not self.close():
+        if not self._diff():
             raise FormatError(f"Your reply has no command, and no file has changed. {_ONE_BLOCK}")
 
     def bash(self, command: str) -> dict[str, Any] | None:
@@ -83,6 +83,9 @@ class ShellEnvironment:
         return {"returncode": _exit_status(result), "output": _output(result)}
 
     def close(self) -> str:
+        return self._diff()
+
+    def _diff(self) -> str:
         # The test runner's own files are in the workspace, but are no part of the project.
         changes = self.workspace.changes().items()
         return self._project.diff({p: new for p, new in changes if not p.startswith(f"{OWN}/")})

@@ -1,6 +1,6 @@
 # SmolLM2-135M-Instruct learns text to SQL from 64 queries, and then from 2,400 questions of which
 # only the answers are known. The data is a subset of WikiSQL with a split of its own, so its scores
-# are not comparable with the leaderboard. The values below are not tuned. In a clone of haloforge:
+# are not comparable with the leaderboard. In a clone of haloforge:
 #
 #   git clone https://github.com/jkkummerfeld/text2sql-data
 #   git clone https://github.com/wenhuchen/Table-Fact-Checking
@@ -13,8 +13,10 @@ sql:
   schema_format: none  # the prompts list the columns
 rollout:
   seeded: true
-  max_tokens: 56
+  max_tokens: 48
   max_model_len: 320
+  max_num_seqs: 128
+  kv_cache_gb: 2
 train:
   max_length: 320
   batch_size: 4
@@ -29,16 +31,17 @@ sft:
 raft:
   prompts: wikisql/train.jsonl
   objective: maxrl
-  cycles: 70
-  problems_per_cycle: 16
-  samples_per_prompt: 4
+  cycles: 12
+  problems_per_cycle: 64  # a CPU samples a large batch more cheaply
+  steps_per_cycle: 4
+  samples_per_prompt: 6
   temperature: 1.0
   train_on_truncated: true
-  learning_rate: 3.0e-4
+  learning_rate: 6.0e-4
   keep_adapters: 2
   eval_prompts: wikisql/validation.jsonl
   eval_samples: 1
-  eval_every: 35
+  eval_every: 6
 benchmark:
   prompts: wikisql/test.jsonl
   samples: 1

@@ -161,10 +161,11 @@ class EngineActor:
         `calls`, and not in the completion."""
         if policy is None:
             await self._gate.wait(next(self._tickets))
+        engine = self._running()
         texts = turn.texts
         if turn.messages:
             texts = self._tool_turns(turn.template).texts(turn.messages, not turn.prompt.token_ids)
-        added = [token for text in texts for token in self._running().encode(text)]
+        added = [token for text in texts for token in engine.encode(text)]
         prompt = turn.prompt._replace(token_ids=[*turn.prompt.token_ids, *added])
         room = self._spec.settings.max_model_len - len(prompt.token_ids)
         if (room := room - (sampling.thinking_tokens or 0)) <= 0:
