@@ -8,7 +8,7 @@ import click
 
 from haloforge.cli.options import FOLDER, setting, settings_of, settings_options
 from haloforge.cli.starting import say_starting
-from haloforge.console.output import to_stderr
+from haloforge.console.output import json_option, show, to_stderr
 from haloforge.console.sanitize import visible
 from haloforge.errors import HaloforgeError, InputError
 
@@ -31,9 +31,16 @@ from haloforge.errors import HaloforgeError, InputError
 )
 @setting("verify.environment", "Libraries for the project, from `halo-forge env prepare`.")
 @click.option("--apply", is_flag=True, help="Write the change into FOLDER, unless it fails --test.")
+@json_option
 @settings_options
 def solve_command(
-    task: str, folder: Path, test_command: str | None, samples: int, apply: bool, **options: Any
+    task: str,
+    folder: Path,
+    test_command: str | None,
+    samples: int,
+    apply: bool,
+    as_json: bool,
+    **options: Any,
 ) -> None:
     """Lets a model work on TASK in a sandboxed copy of FOLDER, and prints its diff.
 
@@ -67,7 +74,13 @@ def solve_command(
         except KeyboardInterrupt:  # the usual message would promise to resume
             to_stderr("halo-forge: stopped; nothing was changed")
             sys.exit(130)
-    click.echo(visible(best.diff) if sys.stdout.isatty() else best.diff, nl=False, color=True)
+    # A pipe gets the diff unchanged, so that `git apply` can read it.
+    diff = visible(best.diff) if sys.stdout.isatty() else best.diff
+    show(
+        as_json,
+        tree=lambda: {"diff": best.diff, "files": [*best.changes], "passed": best.passed},
+        text=lambda: click.echo(diff, nl=False, color=True),
+    )
     if not best.changes:
         raise HaloforgeError("the model changed nothing")
     if not best.is_accepted:

@@ -1,5 +1,7 @@
 """`halo-forge solve` with a served model, and what such a model is sent in an episode."""
 
+import json
+
 import pytest
 from click.testing import CliRunner
 
@@ -53,9 +55,11 @@ def test_the_first_change_that_passes_is_applied(project):
 
 
 def test_a_change_that_fails_is_printed_but_not_applied(project):
-    blocks = "--set", "rollout.tool_protocol=code_blocks"
+    blocks = "--set", "rollout.tool_protocol=code_blocks", "--json"
     result, _ = solve(project, [bash(BREAKS), "Done."], "--test", TEST, "--apply", *blocks)
-    assert type(result.exception) is HaloforgeError and "+    return a - b" in result.stdout
+    printed = json.loads(result.stdout)
+    assert type(result.exception) is HaloforgeError and "+    return a - b" in printed["diff"]
+    assert (printed["files"], printed["passed"]) == ([SOURCE], False)
     assert (project / SOURCE).read_text() == BUGGY
 
 
