@@ -204,7 +204,8 @@ def episodes(run: Run) -> Plot | None:
     if not counted:
         return None
     ends, names = [each.end_reasons for each in counted.values()], [*counted]
-    fills = zip(EndReason, (_GREEN, _SKY, _YELLOW, _ORANGE, _PURPLE, _OURS[0]), strict=True)
+    colours = (_GREEN, _SKY, _YELLOW, _ORANGE, _PURPLE, _OURS[0], _VERMILION)
+    fills = zip(EndReason, colours, strict=True)
     seen = {reason.value: fill for reason, fill in fills if any(reason in each for each in ends)}
     shares = {reason: [e.get(reason, 0) / sum(e.values()) for e in ends] for reason in seen}
     chart, _ = svg.stacked(

@@ -97,7 +97,7 @@ def test_grpo_trains_on_the_replies_and_the_pages_show_them(session, inputs, tmp
     session.settings = settings_for(inputs, "raft.objective=grpo", "raft.samples_per_prompt=32")
     raft(session, session.policy(None), tmp_path)
     rows = [*read_judged(cycle := tmp_path / "cycle_1")]
-    assert {row.sample["end_reason"] for row in rows} == {"finished", "max_turns"}
+    assert {row.sample["end_reason"] for row in rows} == {"finished", "max_turns", "format_error"}
     assert all((row.verdict["outcome"] == "passed") == is_fixed(row.sample) for row in rows)
     trained = pq.read_table(cycle / TRAINED).to_pylist()
     assert len(trained) == 32 and all((row["weight"] > 0) == is_fixed(row) for row in trained)
