@@ -103,7 +103,10 @@ def test_editors_and_agents_are_answered(client):
     city = {"type": "object", "properties": {"city": {"enum": ["Oslo"]}}, "required": ["city"]}
     tool = {"type": "function", "function": {"name": "weather", "parameters": city}}
     asked |= {"tools": [tool], "max_tokens": 8 * TOKENS}
-    assert client.chat.completions.create(**asked).choices[0].message.content, "it need not call"
+    [offered] = client.chat.completions.create(**asked).choices
+    assert offered.message.tool_calls, "the bundled template shows the tools to this model"
+    [declined] = client.chat.completions.create(**asked, tool_choice="none").choices
+    assert declined.message.content and not declined.message.tool_calls
     asked["tool_choice"] = {"type": "function", "function": {"name": "weather"}}
     [call] = client.chat.completions.create(**asked).choices[0].message.tool_calls or []
     assert json.loads(call.function.arguments) == {"city": "Oslo"}
