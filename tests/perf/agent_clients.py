@@ -28,7 +28,7 @@ from haloforge.verify.verifier import Verifier
 from tests.support.shop import write_project
 
 MAX_TURNS = 6
-RELAY = 'socat TCP-LISTEN:8000,bind=127.0.0.1,fork UNIX-CONNECT:/work/socket & exec "$@"'
+RELAY = 'socat TCP-LISTEN:8000,bind=127.0.0.1,fork UNIX-CONNECT:/task/socket & exec "$@"'
 VARIABLES = {
     "HOME": "/tmp",
     "PATH": "/usr/bin:/bin",
@@ -46,14 +46,14 @@ def sandboxed(work, venv):
         words += ["--ro-bind-try", folder, folder]
     for name, value in VARIABLES.items():
         words += ["--setenv", name, value]
-    return [*words, "--bind", work, "/work", "--chdir", "/work/project", "sh", "-c", RELAY, "sh"]
+    return [*words, "--bind", work, "/task", "--chdir", "/task/project", "sh", "-c", RELAY, "sh"]
 
 
 def mini(row, url, work, venv, *options):
     """The diff, and the numbers of replies and of malformed ones."""
     model = f"openai/{find_backend(url, None).model}"
     command = [f"{venv}/bin/mini", "--yolo", "--exit-immediately", "--model", model]
-    command += ["--task", row["prompt"], "--output", "/work/trajectory.json", "-c", "mini.yaml"]
+    command += ["--task", row["prompt"], "--output", "/task/trajectory.json", "-c", "mini.yaml"]
     for setting in ("api_base=http://127.0.0.1:8000/v1", "temperature=0", "max_tokens=80"):
         command += ["-c", f"model.model_kwargs.{setting}"]
     command += ["-c", f"agent.step_limit={MAX_TURNS}", *options]
