@@ -87,7 +87,8 @@ def test_boxes_die_with_the_process_that_runs_them(tier):
     bubblewrap = sandbox(BUBBLEWRAP)._bubblewrap
     script = textwrap.dedent(
         f"""
-        from haloforge.verify.sandbox import CANARY_LIMITS, Sandbox
+        from haloforge.sandbox.base import CANARY_LIMITS
+        from haloforge.verify.sandbox import Sandbox
         box = Sandbox({tier!r}, {bubblewrap!r})
         box.run(["/bin/sleep", "8765.25"], {{}}, b"", CANARY_LIMITS)
         """
