@@ -1,7 +1,8 @@
 """The control of a pipeline: more SFT from the same checkpoint, for the time that RAFT took.
 
 The best amount of SFT is not known beforehand, so it runs in rounds that double in length. Each has
-a learning-rate schedule of its own, and ends with a score on RAFT's validation problems.
+a learning-rate schedule of its own, and ends with a score on RAFT's validation problems. The rounds
+end early if repeating the data no longer improves that score.
 """
 
 import json
@@ -27,6 +28,8 @@ _FIRST_SHARE = 0.25
 """The first round gets at most this share of the time, so that there are several checkpoints."""
 _MARGIN = 0.9
 """A round is planned for this share of the time that is left, since its speed is an estimate."""
+_PATIENCE = 2
+"""The rounds end after this many without a better score, if they took at least as many epochs."""
 
 
 class Round(NamedTuple):
@@ -45,6 +48,12 @@ def next_epochs(first: Round, done: list[Round], budget_s: float) -> float:
     left_s = budget_s - _seconds(done) - last.evaluate_s
     affordable = _MARGIN * left_s * last.epochs / last.train_s
     return min(affordable, 2 * last.epochs) if affordable >= last.epochs / 4 else 0.0
+
+
+def is_exhausted(since_best: list[Round]) -> bool:
+    """Whether these rounds after the best checkpoint show that the data has no more to teach.
+    Rounds of a part of an epoch do not, since they leave rows unread."""
+    return len(since_best) >= _PATIENCE and sum(each.epochs for each in since_best) >= _PATIENCE
 
 
 def _seconds(rounds: list[Round]) -> float:
@@ -74,11 +83,14 @@ class Control:
         planned: list[float] = record.get("epochs", [])
         done = [self._round(number, epochs) for number, epochs in enumerate(planned, 1)]
         while epochs := next_epochs(first, done, raft_s):
+            if is_exhausted(done[self._best(len(done)).cycle :]):
+                self.session.report.say("control: more epochs no longer improve the score")
+                break
             planned.append(float(f"{epochs:.3g}"))
             self._write({"epochs": planned})  # a resumed round must have the same length
             done.append(self._round(len(planned), planned[-1]))
         scores = self._scores(len(done))
-        best = max(scores, key=lambda score: score.estimate.mean)
+        best = self._best(len(done))
         self.session.report.say(
             f"control: {sum(planned):.3g} more epochs took {_seconds(done):.0f} s, and RAFT took "
             f"{raft_s:.0f} s; the best is {f'round {best.cycle}' if best.cycle else 'the start'}"
@@ -130,6 +142,9 @@ class Control:
             number: read_result(self._evaluation(number)) for number in range(num_rounds + 1)
         }
         return comparable([Score(*each) for each in alike(results).items()])
+
+    def _best(self, num_rounds: int) -> Score:
+        return max(self._scores(num_rounds), key=lambda score: score.estimate.mean)
 
     def _policy(self, number: int) -> Policy:
         return resolve_policy(str(self._folder(number) / FINAL)) if number else self.start

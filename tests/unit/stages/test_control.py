@@ -19,7 +19,8 @@ from haloforge.store.layout import START_EVAL
 
 
 class SimulatedRounds:
-    """An epoch takes ten seconds and an evaluation five. The `best` evaluation scores highest."""
+    """An epoch takes ten seconds and an evaluation five. The `best` evaluation scores highest, and
+    if it is None, each round is better than the last."""
 
     def __init__(self, folder, monkeypatch):
         self.folder = folder
@@ -47,14 +48,15 @@ class SimulatedRounds:
         return self.read_result(output)
 
     def read_result(self, folder):
-        return SimpleNamespace(
-            measures={"pass@1": SimpleNamespace(mean=int(folder.match(self.best)))}
-        )
+        number = 0 if folder.match(START_EVAL) else int(folder.name.split("_")[1])
+        mean = number if self.best is None else int(folder.match(self.best))
+        return SimpleNamespace(measures={"pass@1": SimpleNamespace(mean=mean)})
 
-    def run(self, raft_s, rival="cycle 5"):
-        settings = load_settings(None, {"sft.epochs": 3, "raft.eval_prompts": "starter/validation"})
+    def run(self, raft_s, rival="cycle 5", epochs=3):
+        changes = {"sft.epochs": epochs, "raft.eval_prompts": "starter/validation"}
+        settings = load_settings(None, changes)
         control = Control(MagicMock(settings=settings), "sft", self.folder, self.folder / "raft")
-        return control.run(sft_s=30, raft_s=raft_s, rival=SimpleNamespace(digest=rival))
+        return control.run(sft_s=10 * epochs, raft_s=raft_s, rival=SimpleNamespace(digest=rival))
 
 
 @pytest.fixture
@@ -64,7 +66,8 @@ def rounds(tmp_path, monkeypatch):
 
 @pytest.mark.parametrize("raft_s", [40, 100, 600, 3600])
 def test_it_uses_most_of_the_time_and_no_more(rounds, raft_s):
-    assert rounds.run(raft_s) == "round_2"
+    rounds.best = None
+    assert rounds.run(raft_s) == f"round_{len(rounds.trained)}"
     assert 0.8 * raft_s < rounds.now <= raft_s
     starts, _, seeds = zip(*rounds.trained, strict=True)
     assert starts[:2] == ("sft", "round_1") and len({0, *seeds}) == len(seeds) + 1
@@ -76,15 +79,24 @@ def test_the_start_stays_unless_a_round_is_better(rounds, best):
     assert rounds.run(300) == "sft"
 
 
+@pytest.mark.parametrize(
+    ("first", "epochs"), [(3, [3, 6, 12, 24]), (0.05, [0.05, 0.1, 0.2, 0.4, 0.8, 1.6])]
+)
+def test_it_ends_early_only_after_repeating_the_data_in_vain(rounds, first, epochs):
+    assert rounds.run(3600, epochs=first) == "round_2"
+    assert [each for _, each, _ in rounds.trained] == epochs
+
+
 def test_it_resumes_and_goes_on_only_after_more_cycles(rounds, tmp_path):
+    rounds.best = None
     rounds.dies_in = "round_3"
     with pytest.raises(InfraError):
         rounds.run(300)
     rounds.dies_in = None
     rounds.run(300)
     assert [epochs for _, epochs, _ in rounds.trained] == [3, 6, 12, 6.3]
-    assert json.loads((tmp_path / "control.json").read_text())["pass@1"] == [0, 0, 1, 0, 0]
-    assert rounds.run(400) == "round_2" and len(rounds.trained) == 4
+    assert json.loads((tmp_path / "control.json").read_text())["pass@1"] == [0, 1, 2, 3, 4]
+    assert rounds.run(400) == "round_4" and len(rounds.trained) == 4
     rounds.run(400, rival="cycle 7")
     assert 300 < rounds.now <= 400
 
