@@ -68,9 +68,9 @@ class Episode:
         with self._guarded():
             [problem] = pinned([problem])
             self._sandbox = EpisodeSandbox(verifier.workplace(problem), setup.config)
-            self._environment: Environment = setup.environment(problem)()
+            self.environment: Environment = setup.environment(problem)()
             self._is_open = True
-            if more := text_or_none(self._environment.reset(problem, self._sandbox)):
+            if more := text_or_none(self.environment.reset(problem, self._sandbox)):
                 self.messages[-1]["content"] += f"\n\n{more}"
 
     def step(
@@ -85,7 +85,7 @@ class Episode:
         calls = [call._replace(id=call.id or f"call{number:05}") for number, call in numbered]
         self.messages.append({"role": "assistant", "content": reply})
         with self._guarded():
-            step = self._protocol.act(self._environment, reply, calls)
+            step = self._protocol.act(self.environment, reply, calls)
             # SFT must not learn a malformed reply.
             self.messages[-1] = step.reply | ({"weight": "0"} if step.is_malformed else {})
             self.messages += step.results
@@ -105,7 +105,7 @@ class Episode:
         code: str | None = ""
         self._is_open = False
         with self._guarded(), self._sandbox.closing:
-            code = text_or_none(self._environment.close())
+            code = text_or_none(self.environment.close())
         reason = self.end_reason or EndReason.CONTEXT
         return {
             "completion": self._replies[-1] if self._replies else "",

@@ -15,6 +15,7 @@ from haloforge.episodes.chat import ChatModel, NoReplyError
 from haloforge.episodes.environment import EpisodeSandbox
 from haloforge.episodes.episode import BrokenEnvironmentError, Episode, EpisodeSetup
 from haloforge.episodes.playing import play
+from haloforge.episodes.shell import ShellEnvironment
 from haloforge.errors import InfraError, InputError
 from haloforge.model.adapter import read_info
 from haloforge.model.policy import Policy
@@ -182,6 +183,12 @@ class Solver:
         say(f"=== {sample['end_reason']} after {sample['num_turns']} turns; changed {changed}")
         if tests := [path for path in changes if is_test(path)]:
             self.session.report.warn(f"warning: the diff changes tests: {', '.join(tests)}")
+        assert isinstance(episode.environment, ShellEnvironment)
+        if left_out := episode.environment.workspace.left_out:
+            self.session.report.warn(
+                "warning: the diff leaves out binary or large files, links, new dot files and "
+                f"build folders: {', '.join(left_out)}"
+            )
         if not (changes and self.test_command):
             return Attempt(diff, changes)
         return Attempt(diff, changes, self._passes(diff, verifier, setup))

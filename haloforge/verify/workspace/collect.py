@@ -1,4 +1,5 @@
-"""Prints the text files of a workspace that differ from those it began with, as JSON.
+"""Prints the text files of a workspace that differ from those it began with, as JSON, and names the
+other changes.
 
 It runs in the sandbox, so the host never opens what a command has left. It is sent as text, and
 can import only the standard library.
@@ -20,6 +21,9 @@ PROJECT = "project"
 MAX_NEW_BYTES = 200_000
 _MAX_DEPTH = 32
 _GIT_S = 20
+_MAX_LEFT_OUT = 200
+_MAX_NAME = 200
+_NEVER_MEANT = (".git", ".haloforge", ".pytest_cache", "__pycache__")
 _BY_TOOLS = re.compile(r"\..*|__pycache__|node_modules|target|build|dist|venv|htmlcov|.*\.egg-info")
 
 
@@ -31,7 +35,8 @@ def _ignored(git: str) -> set[str]:
     """The paths that the project's `.gitignore` files name. A folder's path ends with a slash.
 
     Commands may have changed the workspace's repository, its settings and PATH, and a program of
-    theirs could end this one. So Git gets a new repository and no variables.
+    theirs could end this one. So Git gets a new repository and no variables. A command can still
+    make Git fail, which must not count as an infrastructure error, so nothing is then ignored.
     """
     with suppress(OSError, subprocess.SubprocessError):
         empty = Path(tempfile.mkdtemp(dir="."))
@@ -55,38 +60,50 @@ def _ignored(git: str) -> set[str]:
     return set()
 
 
-def _files(folder: str, known: set[str], ignored: set[str]) -> Iterator[str]:
-    """Regular files, without links and without what tools have added."""
+def _files(folder: str, known: set[str], ignored: set[str], left_out: list[str]) -> Iterator[str]:
+    """Regular files, without links and without what tools have added. New entries that are skipped
+    although the project does not ignore them are appended to `left_out`."""
     is_all_ignored = any(folder[: slash.end()] in ignored for slash in re.finditer("/", folder))
     with suppress(OSError):
         for entry in [*os.scandir(f"{PROJECT}/{folder}")]:
             path = folder + entry.name
             is_ignored = is_all_ignored or path in ignored or f"{path}/" in ignored
-            is_wanted = path.isprintable() and not (is_ignored or _BY_TOOLS.fullmatch(entry.name))
-            if not (path in known or is_wanted):
+            if path not in known and (is_ignored or entry.name in _NEVER_MEANT):
                 continue
-            if entry.is_file(follow_symlinks=False):
+            is_wanted = path in known or (
+                path.isprintable() and not _BY_TOOLS.fullmatch(entry.name)
+            )
+            is_shallow = path.count("/") < _MAX_DEPTH - 1
+            if is_wanted and entry.is_file(follow_symlinks=False):
                 yield path
-            elif entry.is_dir(follow_symlinks=False) and path.count("/") < _MAX_DEPTH - 1:
-                yield from _files(f"{path}/", known, ignored)
+            elif is_wanted and is_shallow and entry.is_dir(follow_symlinks=False):
+                yield from _files(f"{path}/", known, ignored, left_out)
+            else:
+                left_out.append(path)
 
 
 def main() -> None:
     before = json.load(sys.stdin)
     known = {*before, *(p.rsplit("/", n + 1)[0] for p in before for n in range(p.count("/")))}
     changes = dict.fromkeys(before)
+    left_out: list[str] = []
     git = "".join(sys.argv[1:])
     is_link = Path(PROJECT).is_symlink()
-    for path in () if is_link else _files("", known, _ignored(git) if git else set()):
+    for path in () if is_link else _files("", known, _ignored(git) if git else set(), left_out):
         with suppress(OSError), Path(PROJECT, path).open("rb") as file:
             if path not in before and os.fstat(file.fileno()).st_size > MAX_NEW_BYTES:
+                left_out.append(path)
                 continue
             content = file.read()
-            if fingerprint(content) == before.get(path) or b"\0" in content:
+            if fingerprint(content) == before.get(path):
+                del changes[path]
+            elif b"\0" in content:
                 changes.pop(path, None)
+                left_out.append(path)
             else:
                 changes[path] = content.hex()
-    print(json.dumps(changes))
+    names = [path[:_MAX_NAME] for path in sorted(left_out)[:_MAX_LEFT_OUT]]
+    print(json.dumps({"changes": changes, "left_out": names}))
 
 
 if __name__ == "__main__":

@@ -83,6 +83,8 @@ class Workspace:
         size = sum(map(len, files.values())) + _FILE_OVERHEAD * len(files)
         size += sum(len(tree[path]) for path in tracked or ())
         self._sandbox, self._tree = sandbox, tree
+        self.left_out: list[str] = []
+        """The paths of changes that the last call of `changes` could not return."""
         self._git = sandbox.places.find("git") if tracked is not None else None
         self._limits = replace(
             limits, file_mb=limits.file_mb + size // MIB + 1, files=limits.files + 2 * len(files)
@@ -153,8 +155,12 @@ class Workspace:
             raise WorkspaceFullError
         if not result.clean:
             raise InfraError(f"reading a workspace {last_words(result)}")
-        if len(found := json.loads(result.stdout)) > MAX_FILES:
+        printed = json.loads(result.stdout)
+        found = printed["changes"]
+        if len(found) > MAX_FILES:
             raise WorkspaceFullError
+        links = {path for path, content in self._tree.items() if isinstance(content, str)}
+        self.left_out = [path for path in printed["left_out"] if path not in links]
         return {p: None if found[p] is None else bytes.fromhex(found[p]) for p in sorted(found)}
 
     def _run(self, argv: Sequence[str], stdin: bytes, limits: BoxLimits) -> RunResult:

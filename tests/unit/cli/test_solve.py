@@ -47,6 +47,15 @@ def test_the_diff_is_printed_and_the_checkout_stays(project):
     assert empty["content"] and error["content"].startswith("Format error")
 
 
+def test_changes_that_the_diff_cannot_hold_are_named(project):
+    (project / "link.py").symlink_to(SOURCE)
+    (project / ".gitignore").write_text("*.log\n")
+    more = "touch .flake8 a.log; mkdir build; touch build/a; head -c9 /dev/zero >b.bin; pytest"
+    result, _ = solve(project, [calling(FIXES, more, SUBMITS)])
+    assert (result.exit_code, result.stdout) == (0, FIX), result.exception
+    assert "build folders: .flake8, b.bin, build\n" in result.stderr
+
+
 def test_the_first_change_that_passes_is_applied(project):
     replies = [calling(SUBMITS), calling(BREAKS, SUBMITS), calling(FIXES, SUBMITS)]
     result, llm = solve(project, replies, "--test", TEST, "--samples", "5", "--apply")
