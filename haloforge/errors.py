@@ -34,6 +34,10 @@ class InfraError(HaloforgeError):
     exit_code = 4
 
 
+class AllSolvedError(HaloforgeError):
+    """Every sample of a run passed, so its rewards had nothing to teach."""
+
+
 class StoppedError(HaloforgeError):
     """Work in another thread was asked to stop."""
 

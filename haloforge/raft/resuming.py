@@ -4,7 +4,7 @@ import time
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 
-from haloforge.errors import HaloforgeError
+from haloforge.errors import AllSolvedError, HaloforgeError
 from haloforge.model.policy import Policy
 from haloforge.raft.held_out import HeldOut
 from haloforge.raft.opening import Opened
@@ -89,6 +89,11 @@ class ActiveRun:
     def last_policy(self) -> Policy:
         """The policy that the run ends with. Raises HaloforgeError if all cycles were skipped."""
         if not CycleFolder(self._run.output, self._last).last_trained().number:
+            if self.statistics.is_all_solved:
+                raise AllSolvedError(
+                    "raft: every sample was already right, so there was nothing to learn; "
+                    "reward steps need harder problems"
+                )
             raise HaloforgeError(
                 f"raft: none of {self._last} cycles had anything to learn from: raise raft.cycles, "
                 "or name another --output and raise raft.samples_per_prompt or run sft first"

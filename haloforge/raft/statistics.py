@@ -77,6 +77,12 @@ class Statistics:
             self.close()
         return self._records[-1]
 
+    @property
+    def is_all_solved(self) -> bool:
+        """Whether every sample of the recorded cycles passed."""
+        rates = {each["selection"].get("pass_rate") for each in self._records}
+        return rates == {1}
+
     def close(self) -> None:
         if self._written < len(self._records):
             for score in self._scores:  # all may change, as they are over the same problems

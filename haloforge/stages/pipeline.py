@@ -12,6 +12,7 @@ from haloforge.benchmark.measure import benchmark
 from haloforge.benchmark.results import Result, alike
 from haloforge.benchmark.summary import summarize
 from haloforge.config import Settings
+from haloforge.errors import AllSolvedError
 from haloforge.model.policy import Policy, resolve_policy
 from haloforge.raft.cycle import raft
 from haloforge.raft.held_out import best_policy
@@ -83,7 +84,7 @@ def pipeline(settings: Settings, fresh: bool = False) -> dict[str, Result]:
             if not skipped:
                 tuned = clock.time("sft", lambda: sft(session, base, output / "sft"))
                 results["sft"] = measured("sft", tuned)
-            final = clock.time("raft", lambda: raft(session, tuned, output / "raft"))
+            final = clock.time("raft", lambda: _rewarded(session, tuned, output / "raft"))
         best = best_policy(output / "raft", tuned) if settings.raft.eval_prompts else final
         rewarded = measured("raft", best)
         if settings.control:
@@ -104,6 +105,15 @@ def pipeline(settings: Settings, fresh: bool = False) -> dict[str, Result]:
         }
         write_atomic(output / SUMMARY, json.dumps(summary, indent=2) + "\n")
     return results
+
+
+def _rewarded(session: Session, start: Policy, output: Path) -> Policy:
+    """RAFT's last policy. A `start` that solves everything is a result, and not a failure."""
+    try:
+        return raft(session, start, output)
+    except AllSolvedError as error:
+        session.report.warn(f"{error}. The pipeline keeps the model that RAFT began with.")
+        return start
 
 
 def _check_lengths(session: Session, policy: Policy) -> None:

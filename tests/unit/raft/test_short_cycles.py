@@ -11,7 +11,7 @@ import pytest
 from haloforge.cli.render.runs import cycles_table
 from haloforge.config import load_settings
 from haloforge.config.raft import RaftSettings
-from haloforge.errors import HaloforgeError, InfraError, InputError
+from haloforge.errors import AllSolvedError, HaloforgeError, InfraError, InputError
 from haloforge.raft.derived import raft_training
 from haloforge.raft.difficulty import PASS_RATES
 from haloforge.raft.epochs import Epochs
@@ -164,6 +164,12 @@ def test_a_run_that_never_learns_fails_and_may_go_on(run):
         run.go(cycles=2, problems_per_cycle=2)
     run.reward = lambda name, index: float(index % 2)
     assert run.go(cycles=3, problems_per_cycle=2).digest == run.digest_after(3)
+
+
+def test_a_run_that_solves_everything_says_so(run):
+    run.reward = lambda name, index: 1.0
+    with pytest.raises(AllSolvedError, match="need harder problems"):
+        run.go(cycles=2, problems_per_cycle=2, objective="grpo")
 
 
 def test_the_curriculum_rests_problems_for_epochs(run):

@@ -8,6 +8,7 @@ from unittest.mock import MagicMock
 import pytest
 
 from haloforge.config import load_settings
+from haloforge.errors import AllSolvedError
 from haloforge.plan.fit import plan
 from haloforge.stages import pipeline as module
 
@@ -49,6 +50,13 @@ def test_sft_can_be_left_out(tmp_path, monkeypatch, data):
         assert began == [("base", "start"), ("raft", "start"), ("raft", "raft")]
     session.report.warn.assert_called_once_with("benchmark: warning: other")
     assert [*results] == [name for name in ("base", "sft", "raft") if data or name != "sft"]
+
+
+def test_a_model_that_solves_everything_is_kept(tmp_path, monkeypatch):
+    session = MagicMock()
+    monkeypatch.setattr(module, "raft", MagicMock(side_effect=AllSolvedError("all are right")))
+    assert module._rewarded(session, "sft", tmp_path) == "sft"
+    assert session.report.warn.call_args.args[0].startswith("all are right")
 
 
 def test_a_benchmark_of_another_policy_makes_room(tmp_path):
