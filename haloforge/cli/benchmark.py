@@ -13,6 +13,7 @@ from haloforge.cli.options import (
     LOCAL,
     fresh_option,
     integers,
+    max_turns_option,
     setting,
     settings_of,
     shared_options,
@@ -50,8 +51,9 @@ _OPTIONS = (
     ),
     setting(
         "benchmark.served_model",
-        "The model's name on the server, if --model is a server. The API key is read from "
-        "HALOFORGE_API_KEY.  [default: the first model that the server lists]",
+        "The model's name on the server, if --model is a server. HALOFORGE_API_KEY is sent to a "
+        "server on this machine, or to the one that HALOFORGE_API_URL names.  [default: the first "
+        "model that the server lists]",
     ),
     verifier_option,
     setting(
@@ -136,6 +138,7 @@ def benchmark_group() -> None:
     f"The problems to evaluate on: a file ({FORMATS}), a bundled set such as starter/test, "
     "or suite/NAME.  [default: starter/test]",
 )
+@max_turns_option
 @measure_options
 def run(
     models: tuple[str, ...], output: str | None, as_json: bool, fresh: bool, **options: Any
@@ -149,6 +152,7 @@ def run(
     \b
     Example:
         halo-forge benchmark run --model models/raft --prompts data/test.jsonl
+        halo-forge benchmark run --model models/agent --prompts bugs.test.jsonl --max-turns 50
     """
     settings = settings_of(model=models[0] if models else None, **options)
     from haloforge.stages.preflight import check_benchmark

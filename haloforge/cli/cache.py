@@ -45,8 +45,10 @@ def list_command(as_json: bool) -> None:
 def prune_command(older_than: float, dry_run: bool, as_json: bool) -> None:
     """Deletes unused snapshots and all toolchain mirrors.
 
-    A run that needs them makes them again. Named environments, models, suites and copies of runs
-    are never deleted.
+    Snapshots are copies of projects, databases and replaced environments. Toolchain mirrors are
+    copies of compilers from folders that the sandbox's user cannot enter, such as /root. A run that
+    needs them makes them again. Named environments, models, suites and copies of runs are never
+    deleted.
 
     \b
     Example:

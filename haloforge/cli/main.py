@@ -33,7 +33,7 @@ _COMMANDS = {
     "benchmark": ("benchmark:benchmark_group", "Evaluate models: compile@k and pass@k."),
     "cache": ("cache:cache_group", "List and prune this machine's cache."),
     "config": ("config:config_command", "List, search and resolve settings."),
-    "data": ("data:data_group", "Prepare, validate, split and generate datasets."),
+    "data": ("data:data_group", "Prepare, check, generate and mine datasets."),
     "demo": ("pipeline:demo_command", "Train a small model end to end in ten minutes."),
     "doctor": ("doctor:doctor_command", "Check this machine and say what to install."),
     "env": ("env:env_group", "Prepare the libraries that programs may use."),

@@ -64,6 +64,12 @@ control_option = setting(
     is_flag=True,
     default=None,
 )
+max_turns_option = setting(
+    "rollout.max_turns",
+    "Above 1, the model works in episodes of at most this many turns, with a shell for bug fixes "
+    "or a database for SQL.  [default: 1]",
+    int,
+)
 verifier_option = setting(
     "verify.verifier",
     f"The toolchain that compiles and tests the programs: {TOOLCHAINS}. auto chooses by each "

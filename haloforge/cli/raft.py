@@ -8,6 +8,7 @@ import click
 from haloforge.cli.options import (
     FORMATS,
     confirm_start,
+    max_turns_option,
     plan_text,
     setting,
     settings_of,
@@ -77,6 +78,7 @@ def raft_group() -> None:
 )
 @setting("raft.temperature", "Sampling temperature.  [default: 0.7]", float)
 @setting("rollout.max_tokens", "Maximum tokens in a completion.  [default: 1024]", int)
+@max_turns_option
 @setting(
     "raft.epochs",
     "Training passes over each cycle's completions.  [default: 3 for raft, 1 for other "
@@ -123,6 +125,7 @@ def train(fresh: bool, dry_run: bool, as_json: bool, **options: Any) -> None:
     Example:
         halo-forge raft train --checkpoint models/sft --prompts problems.jsonl
         halo-forge raft train --prompts problems.jsonl --objective grpo --problems-per-cycle 64
+        halo-forge raft train --checkpoint models/agent --prompts bugs.jsonl --max-turns 50
     """
     settings = settings_of(**options)
     from haloforge.stages.preflight import check_raft

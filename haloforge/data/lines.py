@@ -119,7 +119,7 @@ def _line(adapted: Adapted, place: str, writing: Writing) -> dict[str, Any] | Le
     try:
         line.encode()
     except UnicodeEncodeError:
-        raise InputError(f"{place}: half a surrogate pair, which is no text") from None
+        raise InputError(f"{place}: half a surrogate pair, which is not text") from None
     if not any(turn["content"].strip() for turn in turns) and not fields.get("prefix"):
         raise InputError(f"{place}: field 'prompt': is empty")
     return {

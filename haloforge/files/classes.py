@@ -60,7 +60,7 @@ class ClassSource:
             raise InputError(f"{place}: no class '{self.class_name}' in that file")
         found = vars(module)[self.class_name]
         if not isinstance(found, type):
-            raise InputError(f"{place}: {self.class_name} is no class")
+            raise InputError(f"{place}: {self.class_name} is not a class")
         return found
 
 

@@ -82,7 +82,7 @@ class JsonLines(LazyRows[dict[str, Any]]):
                 lines = (format_of(path.name) or JSON_LINES) == JSON_LINES and is_lines(handle)
             if not lines:
                 raise InputError(
-                    f"{path}: expected JSON Lines in UTF-8, of which each can be read by itself; "
+                    f"{path}: expected JSON Lines in UTF-8, with one object per line; "
                     f"`halo-forge data prepare --dataset {quote(str(path))} --for sft --no-test "
                     "--output sft.jsonl` writes them"
                 )

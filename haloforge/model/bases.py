@@ -158,7 +158,7 @@ def _from_hub(name: str) -> Base:
 def _check_architecture(folder: Path, name: str) -> None:
     """Refuses a model before its weights are downloaded."""
     if not (folder / "config.json").is_file():
-        raise InputError(f"model '{name}' has no config.json, so it is no model of transformers")
+        raise InputError(f"model '{name}' has no config.json, so it is not a Transformers model")
     causal_config(config_in(folder), f"model '{name}'")
 
 

@@ -37,7 +37,7 @@ def read_budget(text: str) -> tuple[float, float]:
     Raises InputError for another text."""
     found = _BUDGET.fullmatch(text.strip().replace(",", ""))
     if found is None or not (number := float(found[1])):
-        raise InputError(f"'{text}' is no budget, such as '2M tokens' or '30 min'")
+        raise InputError(f"'{text}' is not a budget such as '2M tokens' or '30 min'")
     if found[3]:
         return inf, number * _SECONDS[found[3].lower()]
     return number * _TOKENS[found[2].lower()], inf

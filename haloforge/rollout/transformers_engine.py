@@ -225,7 +225,7 @@ class TransformersEngine(Engine):
         from peft import PeftModel, load_peft_weights, set_peft_model_state_dict
 
         if policy.base.digest != self._spec.base.digest:
-            raise InfraError(f"{policy.name} is no policy on the base that the engine holds")
+            raise InfraError(f"{policy.name} does not have the base that the engine holds")
         loaded, self._adapter_form = self._adapter_form, None
         form = policy.adapter and _form_of(policy.adapter)
         if form and form == loaded:  # new layers would first be filled with random weights

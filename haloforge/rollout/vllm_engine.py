@@ -234,7 +234,7 @@ class VllmEngine(Engine):
         from vllm.lora.request import LoRARequest
 
         if policy.base.digest != self._base_digest:
-            raise InfraError(f"{policy.name} is no policy on the base that the engine holds")
+            raise InfraError(f"{policy.name} does not have the base that the engine holds")
         if policy.lora_rank > self._lora_rank:
             raise ResourceError(
                 f"{policy.name} is an adapter of rank {policy.lora_rank}, and the engines were "

@@ -148,14 +148,14 @@ def given_places(path: str | None, python: str | None) -> Places:
     first = tuple(str(Path(name).expanduser()) for name in (path or "").split(":") if name)
     for name in first:
         if not Path(name).is_dir():
-            raise InputError(f"verify.path: {name} is no folder")
+            raise InputError(f"verify.path: {name} is not a folder")
     if not python:
         return Places(first)
     interpreter = Path(shutil.which(python) or python).expanduser().absolute()
     if interpreter.is_dir():
         interpreter /= "bin/python"
     if not os.access(interpreter, os.X_OK):
-        raise InputError(f"verify.python: {python} is no interpreter and no environment with one")
+        raise InputError(f"verify.python: {python} is not an interpreter or an environment")
     return Places(first, str(interpreter))
 
 

@@ -242,7 +242,7 @@ class Problem(Row):
     @model_validator(mode="after")
     def _check(self) -> "Problem":
         if [self.prompt, self.messages, self.prefix].count(None) != 2:
-            raise ValueError("give 'prompt', 'messages' or 'prefix', one of them")
+            raise ValueError("give exactly one of 'prompt', 'messages' and 'prefix'")
         if self.prefix is not None and not self.prefix.endswith(self.answer_start or ""):
             raise ValueError("'prefix' must end with 'answer_start'")
         if "" in self.stop:
@@ -270,7 +270,7 @@ class Problem(Row):
         if self.float_tolerance is not None and self.comparison != "float":
             raise ValueError("'float_tolerance' needs 'comparison' to be 'float'")
         if self.checker is not None and (self.comparison != "whitespace" or self.ignore_case):
-            raise ValueError("give 'checker' or 'comparison', one of them")
+            raise ValueError("give only one of 'checker' and 'comparison'")
         if self.checker is not None and "check" not in _functions("checker", self.checker):
             raise ValueError("'checker' must define check(stdin, stdout, expected)")
         if self.test_code and self.judge in CODE_JUDGES:

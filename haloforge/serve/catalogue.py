@@ -241,7 +241,9 @@ def _source(text: str, check: bool) -> Source:
     if not equals or "/" in name:
         name, model = "", text
     elif _NAME.fullmatch(name) is None:
-        raise InputError(f"model '{text}': '{name}' is no name; expected letters, digits, '._/-'")
+        raise InputError(
+            f"model '{text}': '{name}' is not a valid name; use letters, digits, '._/-'"
+        )
     folder = Path(model).expanduser()
     if "://" not in model and folder.is_dir():
         model = str(folder.absolute())

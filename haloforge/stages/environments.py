@@ -58,7 +58,9 @@ def prepare_environment(
     that `name` now stands for. `crates` is a folder of unpacked crates to use instead of crates.io.
     Raises InputError or ResourceError, and `name` then keeps its meaning."""
     if not NAME.fullmatch(name):
-        raise InputError(f"'{name}' is no name for an environment: use letters, digits, _ . and -")
+        raise InputError(
+            f"'{name}' is not a valid environment name: use letters, digits, _ . and -"
+        )
     by_kind: dict[str, list[Path]] = {}
     for manifest in map(_manifest_of, manifests):
         by_kind.setdefault(_kind_of(manifest), []).append(manifest.absolute())

@@ -52,7 +52,9 @@ def check_raft(settings: Settings) -> int:
         settings.raft, settings.language, begun=begun, sql=settings.sql
     ).problems
     if settings.raft.use_references and not any(map(reference_answer, problems)):
-        raise InputError(f"raft.use_references: no problem in {settings.raft.prompts} has one")
+        raise InputError(
+            f"raft.use_references: no problem in {settings.raft.prompts} has a reference"
+        )
     for problem in problems:
         if not Task(problem).prompt.is_chat:
             raise InputError(

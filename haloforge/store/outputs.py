@@ -90,7 +90,7 @@ class Outputs:
         if is_free(path):
             return
         if path.exists() and not path.is_file() and not path.is_dir():
-            raise InputError(f"{path}: is no file that can be replaced; name another place")
+            raise InputError(f"{path}: is not a file that can be replaced; name another path")
         if not self._fresh and (path.is_symlink() or not ours(path)):
             raise InputError(
                 f"{path}: is there, and is not what this command wrote of the same input; move it "

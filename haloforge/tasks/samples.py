@@ -145,7 +145,7 @@ def _sample(
     if row.get("end_reason") and "code" in row:  # an episode's completion is only its last reply
         row = {name: row[name] for name in row if name != "completion"}
     if ("completion" in row) == ("code" in row):
-        raise InputError(f"{place}: give field 'completion' or 'code', one of them")
+        raise InputError(f"{place}: give exactly one of 'completion' and 'code'")
     problem = None
     problem_id = row.get("problem_id")
     if problems is None or problem_id is None:

@@ -187,7 +187,7 @@ def text_of(content: Any) -> str:
     parts = map(_block, content if isinstance(content, list) else [content])
     texts: list[Any] = [part.get("text") if isinstance(part, dict) else part for part in parts]
     if not all(isinstance(text, str) for text in texts):
-        raise ValueError("'content' is no text")
+        raise ValueError("'content' is not text")
     return "\n".join(texts)
 
 

@@ -66,7 +66,7 @@ def _entry_point(name: str, place: str) -> type:
     except Exception as error:  # the user's code may raise anything
         raise InputError(f"{place}: {type(error).__name__}: {first_line(error)}") from error
     if not isinstance(found, type):
-        raise InputError(f"{place}: {name} is no class")
+        raise InputError(f"{place}: {name} is not a class")
     return found
 
 

@@ -39,7 +39,7 @@ class Origin(BaseModel, extra="forbid", frozen=True):
     @model_validator(mode="after")
     def _one(self) -> "Origin":
         if [self.hub, self.path, self.bundled].count(None) != 2:
-            raise ValueError("give 'hub', 'path' or 'bundled', one of them")
+            raise ValueError("give exactly one of 'hub', 'path' and 'bundled'")
         if self.hub is None and (self.config or self.revision):
             raise ValueError("'config' and 'revision' are of a 'hub'")
         return self

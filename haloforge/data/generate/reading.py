@@ -95,7 +95,7 @@ def _read(answer: Answer, slot: Slot, topic: Topic, model: str) -> Problem:
 
 def _text(section: Any, name: str) -> str:
     if not isinstance(section, str):
-        raise _UnfitError("incomplete", f"its section '{name}' is no text")
+        raise _UnfitError("incomplete", f"its section '{name}' is not text")
     return section
 
 

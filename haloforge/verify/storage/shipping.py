@@ -4,6 +4,7 @@ import os
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
+from tempfile import TemporaryFile
 
 import ray
 from ray.exceptions import RayError
@@ -53,9 +54,13 @@ def _is_readable(folder: Path) -> bool:
 
 
 def _chunks(folder: Path) -> Iterator[bytes]:
-    with subprocess.Popen(["tar", "-cf", "-", "-C", folder, "."], stdout=subprocess.PIPE) as tar:
-        assert tar.stdout
-        while chunk := tar.stdout.read(_CHUNK_BYTES):
-            yield chunk
-    if tar.returncode:
-        raise InfraError(f"{folder} could not be read")
+    command = ["tar", "-cf", "-", "-C", str(folder), "."]
+    with TemporaryFile("w+", errors="replace") as messages:
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=messages) as tar:
+            assert tar.stdout
+            while chunk := tar.stdout.read(_CHUNK_BYTES):
+                yield chunk
+        if tar.returncode:
+            messages.seek(0)
+            cause = messages.readline().strip() or f"tar ended with status {tar.returncode}"
+            raise InfraError(f"{folder} could not be read: {cause}")

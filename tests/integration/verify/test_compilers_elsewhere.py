@@ -59,9 +59,9 @@ def test_packages_of_an_environment(folder):
 
 
 def test_what_is_not_there_is_a_line(folder):
-    with pytest.raises(InputError, match=r"verify.path: .*none is no folder"):
+    with pytest.raises(InputError, match=r"verify.path: .*none is not a folder"):
         judged("", "python", "", path=f"{folder}/none")
-    with pytest.raises(InputError, match=r"verify.python: .*none is no interpreter"):
+    with pytest.raises(InputError, match=r"verify.python: .*none is not an interpreter"):
         judged("", "python", "", python=f"{folder}/none")
     (folder / "python").write_text("#!/bin/sh\nexit 1\n")
     (folder / "python").chmod(0o755)

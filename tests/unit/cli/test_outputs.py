@@ -97,7 +97,7 @@ def test_nothing_is_touched_where_writing_fails(tmp_path):
 
 def test_some_places_are_never_renamed():
     here = "name something new in this folder"
-    for place, told in (("/dev/null", "is no file"), (".", here), ("..", here), ("/proc", here)):
+    for place, told in (("/dev/null", "is not a file"), (".", here), ("..", here), ("/proc", here)):
         for fresh in (False, True):
             with pytest.raises(InputError, match=f"{place}: {told}"):
                 Outputs([Path(place)], never, fresh)

@@ -111,7 +111,7 @@ def test_a_module_with_a_pytest_file_is_read():
         ('```json\n{"problem": "Add", "tests": [', "json", "it is half a JSON text"),
         ("{'problem': 1}", "json", "it is not valid JSON"),
         ("{" * 100_000, "json", "it is not valid JSON"),
-        ('{"problem": 3, "tests": [1], "solution": "x"}', "incomplete", "'problem' is no text"),
+        ('{"problem": 3, "tests": [1], "solution": "x"}', "incomplete", "'problem' is not text"),
         (WHOLE.replace("}]", ""), "json", "its list of tests is half a JSON text"),
         (WHOLE.replace('"stdout"', '"prints"'), "malformed", "field 'tests': expected tests"),
         (WHOLE.replace('"1\\n", "stdout"', '"0\\n", "stdout"'), "malformed", "two of its tests"),

@@ -200,7 +200,7 @@ def changed(model, folder):
 def test_what_cannot_be_served_is_refused_by_name(run, made, tmp_path, tiny_model):
     with pytest.raises(InputError, match="no model is named"):
         check_serve(load_settings(None, {}))
-    with pytest.raises(InputError, match="'a b' is no name"):
+    with pytest.raises(InputError, match="'a b' is not a valid name"):
         Catalogue([f"a b={made / 'one'}"])
     with pytest.raises(InputError, match="no such folder"):
         Catalogue([str(tmp_path / "none")])

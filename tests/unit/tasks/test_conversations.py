@@ -181,7 +181,7 @@ def test_what_gives_no_answer_to_learn_is_left_out_and_counted():
             {"messages": [{**USER, "role": "narrator"}, MODEL]},
             "role 'narrator' is none of system, ",
         ),
-        ({"messages": [{**USER, "content": [{"image": "x.png"}]}, MODEL]}, "'content' is no text"),
+        ({"messages": [{**USER, "content": [{"image": "x.png"}]}, MODEL]}, "'content' is not text"),
         ({"messages": [{"role": "user"}, MODEL]}, "'content' is missing"),
         ({"messages": ["Hello."]}, "expected a 'role' and a 'content'"),
         ({"conversations": "Hello."}, "field 'conversations': expected a list of turns"),

@@ -19,7 +19,7 @@ ROW = {"prefix": PREFIX, "test_code": "assert twice(2) == 4", "stop": ["\ndef"]}
 @pytest.mark.parametrize(
     ("fields", "expected"),
     [
-        ({"prompt": "Add."}, "give 'prompt', 'messages' or 'prefix', one of them"),
+        ({"prompt": "Add."}, "give exactly one of 'prompt', 'messages' and 'prefix'"),
         ({"answer_start": "x"}, "'prefix' must end with 'answer_start'"),
         ({"stop": [""]}, "'stop' must hold no empty string"),
         ({"judge": "program", "language": "python"}, "judge 'program' needs a 'language' of cpp"),

@@ -101,8 +101,8 @@ def test_half_a_surrogate_pair_does_not_stop_the_rest(tmp_path):
 @pytest.mark.parametrize(
     ("row", "fault"),
     [
-        ({"problem_id": "p"}, "give field 'completion' or 'code'"),
-        ({"completion": "x", "code": "y"}, "give field 'completion' or 'code'"),
+        ({"problem_id": "p"}, "give exactly one of 'completion' and 'code'"),
+        ({"completion": "x", "code": "y"}, "give exactly one of 'completion' and 'code'"),
         ({"completion": 3}, "field 'completion': expected text, found 3"),
         ({"code": "x", "sample_id": ["s"]}, "field 'sample_id': expected text, found ['s']"),
         ({"code": "x", "sample_id": "s"}, "field 'sample_id': 's' repeats"),
@@ -130,7 +130,9 @@ def test_a_bad_row_is_named(tmp_path, row, fault):
 
 def test_bad_parquet_is_named(tmp_path):
     path = parquet(tmp_path / "p.parquet", {"code": "x"}, {"code": None})
-    with pytest.raises(InputError, match=r"p.parquet, row 2: give field 'completion' or 'code'"):
+    with pytest.raises(
+        InputError, match=r"p.parquet, row 2: give exactly one of 'completion' and 'code'"
+    ):
         scan(path, None)
     path.write_bytes(b"no parquet")
     with pytest.raises(InputError, match=r"p.parquet: cannot be read \(Parquet magic bytes"):

@@ -31,7 +31,7 @@ def write(path, text):
         ("class Good\n", "Good", "SyntaxError"),
         ("raise ValueError('one\\ntwo')\n", "Good", "ValueError: one"),
         ("", "Good", "no class 'Good' in that file"),
-        ("Good = 3\n", "Good", "Good is no class"),
+        ("Good = 3\n", "Good", "Good is not a class"),
         ("class Good:\n    pass\n", "Good", "with a method judge"),
         ("class Good:\n    judge = 3\n", "Good", "with a method judge"),
         ("class Good:\n    def judge(self, code): ...\n", "Good", "with a method judge"),
