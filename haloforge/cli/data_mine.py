@@ -2,6 +2,7 @@
 
 import re
 import shlex
+import textwrap
 from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -16,6 +17,8 @@ from haloforge.errors import InputError
 
 if TYPE_CHECKING:
     from haloforge.data.mine.mine import Mined
+
+_SHOWN_FUNCTIONS = 20
 
 
 @click.command("mine")
@@ -152,6 +155,15 @@ def mine_command(
     show(as_json, lambda: asdict(mined), lambda: _summary(mined, test_fraction))
 
 
+def _names(ids: list[str]) -> str:
+    """The functions' names without their files, as an indented paragraph."""
+    names = [each.rpartition("::")[2] for each in ids[:_SHOWN_FUNCTIONS]]
+    if len(ids) > len(names):
+        names.append(f"and {len(ids) - len(names)} more, which --json lists")
+    indent = " " * 6
+    return textwrap.fill(", ".join(names), 100, initial_indent=indent, subsequent_indent=indent)
+
+
 def _summary(mined: "Mined", test_fraction: float) -> str:
     from haloforge.data.mine.found import REMEDIES
 
@@ -162,6 +174,7 @@ def _summary(mined: "Mined", test_fraction: float) -> str:
     for reason, number in mined.left_out.items():
         remedy = f" ({REMEDIES[reason]})" if reason in REMEDIES else ""
         lines.append(f"  {number} left out: {reason}{remedy}")
+        lines.append(_names(mined.functions_left_out[reason]))
     for reason, number in mined.tests_left_out.items():
         lines.append(f"  {plural(number, 'test')} not used: {reason}")
     for reason, paths in mined.files_left_out.items():

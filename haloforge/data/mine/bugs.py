@@ -10,7 +10,7 @@ from haloforge.data.mine import checks, python
 from haloforge.data.mine.bug_prompt import Shown, bug_prompt
 from haloforge.data.mine.choice import Reach
 from haloforge.data.mine.found import Candidate, Reason
-from haloforge.data.mine.problems import SHARES, Writer
+from haloforge.data.mine.problems import SHARES, Results, Writer
 from haloforge.data.mine.workers import Workers
 from haloforge.data.mutations import Mutation
 from haloforge.schema import Problem, digest
@@ -41,14 +41,12 @@ class BugWriter(Writer):
     per_function: int
     asks_for_function: bool
 
-    def problems(
-        self, workers: Workers, functions: Sequence[Candidate]
-    ) -> tuple[list[Problem], Counter[Reason]]:
+    def results(self, workers: Workers, functions: Sequence[Candidate]) -> Results:
         reached: defaultdict[tuple[str, str], dict[int, Candidate]] = defaultdict(dict)
         for each in functions:
             for reach in self.tested.reaching(each):
                 reached[each.path, python.function_of(reach.test)][each.line] = each
-        results: dict[str, list[Problem] | Reason] = {}
+        results: Results = {}
         for share in SHARES:
             jobs, tried = {}, {}
             for each in functions:
@@ -75,8 +73,7 @@ class BugWriter(Writer):
                 )
                 results[function.problem_id] = [*filter(None, made)] or Reason.TOO_LONG
             functions = [each for each in functions if results[each.problem_id] is Reason.TOO_SLOW]
-        reasons = Counter(each for each in results.values() if isinstance(each, Reason))
-        return [p for each in results.values() if isinstance(each, list) for p in each], reasons
+        return results
 
     @property
     def _request(self) -> str:

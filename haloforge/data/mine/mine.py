@@ -14,7 +14,7 @@ from haloforge.data.mine.bugs import BugWriter
 from haloforge.data.mine.found import REMEDIES, Candidate, Reason
 from haloforge.data.mine.frozen import Frozen
 from haloforge.data.mine.output import Written, held_out_files
-from haloforge.data.mine.problems import Writer, searchable
+from haloforge.data.mine.problems import Writer, problems_and_reasons, searchable
 from haloforge.data.mine.prompt import Count
 from haloforge.data.mine.survey import find_tests, survey
 from haloforge.data.mine.workers import Workers
@@ -72,6 +72,8 @@ class Mined:
     files_left_out: dict[str, list[str]] = field(default_factory=dict)
     permissions: dict[str, int] = field(default_factory=dict)
     """The number of problems that have each permission."""
+    functions_left_out: dict[str, list[str]] = field(default_factory=dict)
+    """The ids of the functions that `left_out` counts."""
 
 
 def mine(
@@ -126,7 +128,8 @@ def mine(
             prompt_tokens=choices.prompt_tokens,
             answer_tokens=choices.answer_tokens,
         )
-        problems, reasons = writer.problems(workers, functions)
+        results = writer.results(workers, functions)
+        problems, reasons = problems_and_reasons(results)
         left_out = {str(reason): reasons[reason] for reason in Reason if reasons[reason]}
         if not problems:
             workers.forget()
@@ -161,6 +164,10 @@ def mine(
         tests_left_out={cause.kind: cause.tests for cause in tested.causes},
         files_left_out=files_left_out,
         permissions=dict(Counter[str](name for each in problems for name in each.permissions)),
+        functions_left_out={
+            reason: sorted(name for name in results if results[name] == reason)
+            for reason in left_out
+        },
     )
 
 

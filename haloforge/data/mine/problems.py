@@ -17,6 +17,13 @@ from haloforge.schema import PERMISSIONS, Problem
 _LAYOUT = re.compile(rb"\s+|\\[nrt]|\\")  # also as JSON and notebooks write code
 SHARES = (1, 0.1, 0)
 """The shares of the budget of tests. A problem that is too slow gets the next one."""
+Results = dict[str, list[Problem] | Reason]
+"""The problems of each function, or the reason why it has none, by the function's id."""
+
+
+def problems_and_reasons(results: Results) -> tuple[list[Problem], Counter[Reason]]:
+    problems = [problem for each in results.values() if isinstance(each, list) for problem in each]
+    return problems, Counter(each for each in results.values() if isinstance(each, Reason))
 
 
 def searchable(contents: Iterable[bytes]) -> bytes:
@@ -40,12 +47,16 @@ class Writer:
         self, workers: Workers, functions: Sequence[Candidate]
     ) -> tuple[list[Problem], Counter[Reason]]:
         """The problems that pass all checks, and the reasons against the other functions."""
+        return problems_and_reasons(self.results(workers, functions))
+
+    def results(self, workers: Workers, functions: Sequence[Candidate]) -> Results:
         results: dict[str, Problem | Reason] = {}
         for share in SHARES:
             results |= self._checked(workers, functions, share) if functions else {}
             functions = [each for each in functions if results[each.problem_id] is Reason.TOO_SLOW]
-        reasons = Counter(each for each in results.values() if isinstance(each, Reason))
-        return [each for each in results.values() if isinstance(each, Problem)], reasons
+        return {
+            name: [each] if isinstance(each, Problem) else each for name, each in results.items()
+        }
 
     def held_out(self, problem: Problem) -> Problem:
         """Intervals resample whole groups, and a few files would make them meaningless."""

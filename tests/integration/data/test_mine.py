@@ -70,6 +70,7 @@ def mined(tmp_path_factory):
 def test_each_function_is_a_problem_or_has_a_reason(mined):
     folder, summary = mined
     assert (summary["functions"], summary["left_out"]) == (7, LEFT_OUT)
+    assert summary["functions_left_out"]["no test"] == ["src/shop/prices.py::untested"]
     assert [each.problem_id for each in read_problems(f"{folder}/p.test.jsonl")] == [TAXED]
     problems = problems_in(folder)
     total = problems["src/shop/cart.py::Cart.total"]
