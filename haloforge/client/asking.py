@@ -252,11 +252,12 @@ class RequestSender:
 
     def _require_whole_prompt(self, answer: Answer, min_tokens: int) -> None:
         """Ollama drops the oldest turns of a long conversation, and with them the task."""
-        if _MIN_CONTEXT <= answer.input_tokens < min_tokens:
+        if self._settings.check_context and _MIN_CONTEXT <= answer.input_tokens < min_tokens:
             raise ResourceError(
                 f"{self._backend.url} cuts long conversations: it read {answer.input_tokens:,} "
                 f"tokens of one that has at least {min_tokens:,}; raise its context length (for "
-                "Ollama, OLLAMA_CONTEXT_LENGTH), and run the same command again"
+                "Ollama, OLLAMA_CONTEXT_LENGTH), and run the same command again. If it only leaves "
+                "cached tokens out of its count, set generate.check_context=false"
             )
 
     async def _send(self, session: ClientSession, request: str, messages: list[Message]) -> Answer:

@@ -9,7 +9,7 @@ from haloforge.schema import Section
 
 ASKING = {
     *("answer_tokens", "in_flight", "requests_per_minute", "max_tokens"),
-    *("timeout_s", "retries", "similar"),
+    *("timeout_s", "retries", "similar", "check_context"),
 }
 """Settings that do not change a complete answer: how requests are sent, and which are kept."""
 
@@ -41,6 +41,9 @@ class GenerateSettings(Section):
     extra_body: dict[str, Any] = {}
     """Further fields of each request, such as `{reasoning_effort: low}`. They replace haloforge's
     own, except for `model`, `messages`, `tools` and `stream`, which are refused."""
+    check_context: bool = True
+    """Stop an episode's run if the server counts too few prompt tokens, and so has cut the
+    conversation. Turn it off for a server that leaves cached tokens out of that count."""
 
     @field_validator("extra_body")
     @classmethod

@@ -193,6 +193,6 @@ def _json_object(call: ToolCall) -> dict[str, Any]:
         arguments = None
     if not isinstance(arguments, dict):
         raise FormatError(
-            f"The arguments of {call.name!r:.100} are no JSON object, so nothing ran."
+            f"The arguments of {call.name!r:.100} are not a JSON object, so nothing ran."
         )
     return arguments

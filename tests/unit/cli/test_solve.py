@@ -78,6 +78,12 @@ def test_a_server_that_cuts_the_conversation_is_noticed(project):
     assert "OLLAMA_CONTEXT_LENGTH" in str(result.exception) and len(llm.bodies) == 5
 
 
+def test_the_check_of_the_context_can_be_turned_off(project):
+    replies = [*[calling("seq -f 'word %g' 50")] * 6, calling(FIXES, SUBMITS)]
+    result, _ = solve(project, replies, "--set", "generate.check_context=false", context=1500)
+    assert (result.exit_code, result.stdout) == (0, FIX), result.exception
+
+
 def test_a_failed_request_is_no_failure_of_the_model(project):
     result, _ = solve(project, [], "--set", "generate.retries=0", script=lambda *_: "500")
     assert isinstance(result.exception, InfraError) and "scripted 500" in str(result.exception)

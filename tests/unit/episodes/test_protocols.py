@@ -108,7 +108,7 @@ def test_replies_without_a_readable_call_are_errors_and_stay_text_in_sft():
     broken = tagged("ls").replace("}}", "}")
     with episode_of(**NATIVE) as episode:
         assert "could not be read" in episode.call(text=broken)[0]
-        assert "no JSON object" in episode.call(ToolCall("", "bash", '{"command'))[0]
+        assert "not a JSON object" in episode.call(ToolCall("", "bash", '{"command'))[0]
         episode.call(bash_call(FIXES))
         assert SUBMITS in episode.call(text=DONE)[0]
         episode.call(bash_call(SUBMITS))

@@ -239,3 +239,4 @@ RaftSettings.max_staleness: 0
 RolloutSettings.engine_kwargs: {}
 RolloutSettings.tool_protocol: code_blocks
 GenerateSettings.extra_body: {}
+GenerateSettings.check_context: true
