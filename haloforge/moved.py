@@ -75,7 +75,6 @@ _RENAMED = {
     "raft.survey": "raft.scan",
     "report.hostile": "console.sanitize",
     "report.page.clockwork": "report.page.timeline",
-    "rollout.cores": "rollout.actor",
     "rollout.requests": "rollout.stage",
     "runtime.served": "runtime.sources.server",
     "serve.settings": "config.serve",

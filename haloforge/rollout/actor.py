@@ -7,7 +7,7 @@ import os
 import secrets
 import sys
 import time
-from collections.abc import AsyncIterator, Iterator, Sequence
+from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, contextmanager
 from functools import partial
 from typing import Any, NoReturn
@@ -19,7 +19,7 @@ from haloforge.model.places import base_on_this_node, delete_copies, on_this_nod
 from haloforge.model.policy import Policy
 from haloforge.model.probe import PolicyCheck
 from haloforge.process import limit_spinning, rare_collections
-from haloforge.ray_internals import state
+from haloforge.rollout.cores import own_cores, share_of
 from haloforge.rollout.engine import Completion, Engine, EngineSpec, Prompt, Turn, engine_kind
 from haloforge.rollout.merged import prepare
 from haloforge.rollout.partial import PartialRollout, PolicyGate
@@ -382,27 +382,3 @@ def _die(reason: str) -> NoReturn:
     """Ends this process with an error, after which Ray restarts the actor."""
     print(f"engine: this process ends, to be restarted: {reason}", file=sys.stderr, flush=True)
     os._exit(1)
-
-
-def own_cores() -> tuple[int, ...]:
-    """This engine actor's share of the cores that its process may use.
-
-    The run's engines on this node share the cores, in the order of their ids. An engine keeps its
-    share for life, also when others join or leave the node.
-    """
-    context = ray.get_runtime_context()
-    me, node = context.get_actor_id(), context.get_node_id()
-    table = state.actors()
-    engines = {me} | {
-        actor
-        for actor, row in table.items()
-        if all(row[key] == table[me][key] for key in ("ActorClassName", "JobID"))
-        and (row["Address"]["NodeID"], row["State"]) == (node, "ALIVE")
-    }
-    return share_of(sorted(os.sched_getaffinity(0)), sorted(engines).index(me), len(engines))
-
-
-def share_of(cores: Sequence[int], rank: int, engines: int) -> tuple[int, ...]:
-    """The cores of engine number `rank` of `engines`: at least one; no core is left over."""
-    first, end = rank * len(cores) // engines, (rank + 1) * len(cores) // engines
-    return tuple(cores[first : max(end, first + 1)])

@@ -8,7 +8,7 @@ from haloforge.config import load_settings
 from haloforge.errors import InputError, ResourceError
 from haloforge.placement import Cluster, Fleet, fleet, place
 from haloforge.plan.nodes import placed
-from haloforge.rollout.actor import share_of
+from haloforge.rollout.cores import share_of
 from haloforge.verify.settings import VerifySettings
 
 
