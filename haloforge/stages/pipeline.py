@@ -23,10 +23,10 @@ from haloforge.stages.control import Control
 from haloforge.stages.preflight import check_pipeline
 from haloforge.stages.sft import check_lengths, read_inputs, sft
 from haloforge.store.clock import StageTimer
-from haloforge.store.layout import SECONDS
+from haloforge.store.layout import BEST_RECORD, SECONDS
 from haloforge.store.outputs import archive, claim
 from haloforge.store.remote import run_folder
-from haloforge.store.run import stored_identity, write_atomic
+from haloforge.store.run import peek_record, stored_identity, write_atomic
 from haloforge.store.storage import is_served
 from haloforge.tasks.measured import with_long_context
 from haloforge.tasks.problems import choose_problems
@@ -110,10 +110,14 @@ def pipeline(settings: Settings, fresh: bool = False) -> dict[str, Result]:
 def _rewarded(session: Session, start: Policy, output: Path) -> Policy:
     """RAFT's last policy. A `start` that solves everything is a result, and not a failure."""
     try:
-        return raft(session, start, output)
+        last = raft(session, start, output)
     except AllSolvedError as error:
         session.report.warn(f"{error}. The pipeline keeps the model that RAFT began with.")
         return start
+    best = peek_record(output / BEST_RECORD)
+    if best:  # otherwise the stage's line would show the score of its start
+        session.report.result(f"cycle {best['cycle']} is the best" if best["cycle"] else "no gain")
+    return last
 
 
 def _check_lengths(session: Session, policy: Policy) -> None:

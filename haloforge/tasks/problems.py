@@ -116,7 +116,9 @@ def _with_own_id(problem: Problem, ids: dict[str, set[str | None]], place: str) 
     name = problem.problem_id
     languages = ids.setdefault(name, set())
     if problem.language in languages:
-        raise InputError(f"{place}: two different prompts have problem_id '{name}'")
+        raise InputError(
+            f"{place}: two different prompts have problem_id '{name}'; give each row its own"
+        )
     languages.add(problem.language)
     if len(languages) == 1:
         return problem
