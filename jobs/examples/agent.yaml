@@ -1,5 +1,5 @@
 # A coding agent on two cores: SmolLM2-135M learns to fix easy bugs with native tool calls.
-# SFT on 64 episodes of a scripted teacher, then 3 steps of GRPO, measured on bugs with other words.
+# SFT on episodes of a scripted teacher, then 3 steps of GRPO, measured on bugs with other words.
 #   python jobs/examples/agent_problems.py data/agent
 #   halo-forge pipeline --config jobs/examples/agent.yaml
 model: smollm2-135m
@@ -13,7 +13,7 @@ rollout:
   seeded: true
 train:
   batch_size: 2
-  max_length: 1024
+  max_length: 2048  # mini-swe-agent's prompt is long
   schedule: linear
   lora:
     dropout: 0

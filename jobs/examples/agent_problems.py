@@ -1,16 +1,25 @@
-"""Writes the task of `agent.yaml` into the folder that its argument names.
+"""Writes the task of `agent.yaml`.
+
+    python jobs/examples/agent_problems.py FOLDER [MINI_YAML]
 
 The bugs are made from templates, and are easy enough for a model with 135M parameters: a wrong
 constant, a misspelled name or a wrong operator in one of three modules. The test bugs use other
 words than the training bugs. A script stands in for the teacher: it searches, edits and submits.
+
+So small a model works only with prompts that it has seen. MINI_YAML is a configuration file of
+mini-swe-agent, and adds 32 episodes that begin with its prompt.
 """
 
 import json
+import platform
 import random
 import sys
 from contextlib import closing
 from pathlib import Path
 from typing import Any, NamedTuple
+
+import yaml
+from jinja2 import StrictUndefined, Template
 
 from haloforge.config import load_settings
 from haloforge.episodes.episode import Episode, EpisodeSetup
@@ -29,7 +38,7 @@ TEST_WORDS = (
     "angle bonus credit discount duration fee gain interest payment pressure profit quota refund "
     "stock target weeks"
 )
-SIZES = {"sft": 64, "train": 64, "test": 24}
+SIZES = {"sft": 64, "mini": 32, "train": 64, "test": 24}
 
 
 class Bug(NamedTuple):
@@ -102,22 +111,43 @@ def write(path: Path, rows: list[dict[str, Any]]) -> None:
     print(f"{path}: {len(rows)} rows")
 
 
-def main(folder: Path) -> None:
+def problems(part: str) -> list[tuple[dict[str, Any], list[str]]]:
+    words = (TEST_WORDS if part == "test" else TRAIN_WORDS).split()
+    draw = random.Random(part)
+    return [problem(words, draw) for _ in range(SIZES[part])]
+
+
+def mini_prompt(mini_yaml: Path, task: str) -> list[dict[str, str]]:
+    """The turns with which mini-swe-agent begins on this machine."""
+    agent = yaml.safe_load(mini_yaml.read_text())["agent"]
+    values = platform.uname()._asdict() | {"task": task}
+    templates = {"system": agent["system_template"], "user": agent["instance_template"]}
+    return [
+        {"role": role, "content": Template(text, undefined=StrictUndefined).render(values)}
+        for role, text in templates.items()
+    ]
+
+
+def main(folder: Path, mini_yaml: Path | None = None) -> None:
     folder.mkdir(parents=True, exist_ok=True)
+    for part in ("train", "test"):
+        # Two bugs can have the same task, from which an id would be derived.
+        numbered = enumerate(problems(part))
+        rows = [{"problem_id": f"{part}-{number}"} | row for number, (row, _) in numbered]
+        write(folder / f"{part}.jsonl", rows)
     settings = load_settings(Path(__file__).with_name("agent.yaml"))
     config = sampling_of(settings.rollout).episodes
     assert config is not None
-    for part, size in SIZES.items():
-        words = (TEST_WORDS if part == "test" else TRAIN_WORDS).split()
-        draw = random.Random(part)
-        made = [problem(words, draw) for _ in range(size)]
-        if part != "sft":
-            write(folder / f"{part}.jsonl", [row for row, _ in made])
-            continue
-        with closing(Verifier(settings.verify, {})) as verifier:
-            rows = [demonstration(*each, verifier, EpisodeSetup(config)) for each in made]
-        write(folder / "episodes.jsonl", rows)
+    setup = EpisodeSetup(config)
+    with closing(Verifier(settings.verify, {})) as verifier:
+        episodes = [demonstration(*each, verifier, setup) for each in problems("sft")]
+        if mini_yaml:
+            for row, commands in problems("mini"):
+                episode = demonstration(row, commands, verifier, setup)
+                episode["messages"][:1] = mini_prompt(mini_yaml, row["prompt"])
+                episodes.append(episode)
+    write(folder / "episodes.jsonl", episodes)
 
 
 if __name__ == "__main__":
-    main(Path(sys.argv[1]))
+    main(*map(Path, sys.argv[1:]))

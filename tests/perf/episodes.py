@@ -28,15 +28,15 @@ import pyarrow.parquet as pq
 from haloforge.benchmark.measure import benchmark
 from haloforge.config import load_settings
 from haloforge.episodes.commands import command_blocks
-from haloforge.episodes.environment import FormatError, command_in
-from haloforge.episodes.shell import LANGUAGES, chosen_command
+from haloforge.episodes.environment import FormatError
+from haloforge.episodes.shell import LANGUAGES, SUBMIT, chosen_command
 from haloforge.files.jsonl import read_jsonl
 from haloforge.model.policy import resolve_policy
 from haloforge.runtime.session import Session
 from haloforge.store.shards import read_judged, sample_shards
 from haloforge.train.record import SampledRow
 from tests.support.boxes import HELD, sandbox
-from tests.support.episodes import episode_of, make_agent_model
+from tests.support.episodes import bash, episode_of, make_agent_model
 from tests.support.fakes.scripted_llm import ScriptedLLM
 from tests.support.runs import jsonl
 
@@ -131,10 +131,21 @@ def logprobs(run):
 
 
 def recorded_steps(file):
-    """Each reply with its command's exit status, without the one that submits the changes."""
-    pairs = pairwise(turn["content"] for turn in json.loads(file.read_text())["messages"])
-    found = ((reply, re.match(r"<returncode>(-?\d+)", seen)) for reply, seen in pairs)
-    return [(reply.replace("/testbed", "."), status[1]) for reply, status in found if status]
+    """Each reply whose command ran, with its exit status and its output. The one that submits the
+    changes is left out."""
+    steps = []
+    for reply, seen in pairwise(t["content"] for t in json.loads(file.read_text())["messages"]):
+        if status := status_in(seen):
+            steps.append((reply.replace("/testbed", "."), status, seen))
+    return steps
+
+
+def status_in(observation):
+    """The exit status in an observation of mini-swe-agent or of ours, if its command ran."""
+    if observation.startswith(("The last command", "The command was stopped")):
+        return "stopped"
+    found = re.match(r"(?:<returncode>|Exit status: )(-?\d+)", observation)
+    return found and found[1]
 
 
 def parser(submission):
@@ -169,7 +180,7 @@ def replay(tasks, submission, run):
     def write(words):
         name = next(n for n in rows if rows[n]["problem_statement"].splitlines()[0] in words)
         turn = len(re.findall(r"^(Exit status: |The command was stopped)", words, re.M))
-        return steps[name][turn][0] if turn < len(steps[name]) else "Done."
+        return steps[name][turn][0] if turn < len(steps[name]) else bash(f"echo {SUBMIT}")
 
     words = ["--prompts", jsonl(Path(tasks).with_name("replayed.jsonl"), [*rows.values()])]
     words += ["--set", "rollout.max_turns=250", "--set", "rollout.episodes_per_verifier=2"]
@@ -180,11 +191,15 @@ def replay(tasks, submission, run):
     for row in read_judged(Path(run)):
         name, outcome = row.sample["problem_id"], row.verdict["outcome"]
         seen = [turn["content"] for turn in json.loads(row.sample["messages"])[2::2]]
-        for (reply, status), ours in zip(steps[name], seen, strict=False):
-            same = ours.splitlines()[0] == f"Exit status: {status}"
-            counts.update(commands=1, same_status=same)
-            if not same:
-                print(name, status, repr(command_in(reply, "bash")[:80]), repr(ours[-160:]))
+        counts.update(commands=len(steps[name]))
+        for (reply, status, theirs), ours in zip(steps[name], seen, strict=False):
+            if status_in(ours) == status:
+                counts.update(same_status=1)
+                continue
+            command = chosen_command(command_blocks(reply, LANGUAGES))
+            print(f"{name}: {command[-100:]!r}")
+            print(f"  published {status}: {theirs[-240:]!r}")
+            print(f"  here {status_in(ours)}: {ours[-240:]!r}")
         resolved = json.loads(Path(submission, "logs", name, "report.json").read_text())["resolved"]
         counts.update(episodes=1, resolved=resolved, same_verdict=resolved == (outcome == "passed"))
         print(name, "published:", resolved, "here:", outcome, row.sample["end_reason"])
