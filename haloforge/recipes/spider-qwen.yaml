@@ -1,4 +1,4 @@
-# Qwen2.5-Coder-1.5B learns text to SQL on one GPU of 48 GB, with the stages of recipe/spider.
+# Qwen2.5-Coder-1.5B learns text to SQL on one GPU of 48 GB, by SFT and then reward steps.
 # Not run, and not tuned. Tune it on databases that `halo-forge data split` holds out, not on dev.
 # Unpack Spider 1.0 (https://yale-lily.github.io/spider), and name its folder `spider`.
 #

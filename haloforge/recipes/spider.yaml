@@ -1,10 +1,12 @@
-# SmolLM2-360M-Instruct learns text to SQL on two cores: SFT on Spider's queries, and then on-policy
-# steps with their results as the reward. It is measured greedily on the dev set, by Spider's rule.
-# SFT gives nearly all of the gain. It reads only 7.5% of the queries, and in one seed more SFT
-# gained more than the reward steps did in about the same time (docs/results.md).
+# SmolLM2-360M-Instruct learns text to SQL on two cores, by 80 minutes of SFT on Spider's queries.
+# It is measured greedily on the dev set, by Spider's rule. Every question here has its query, and
+# more SFT then gains more than reward steps do in the same time (docs/results.md).
 # Unpack Spider 1.0 (https://yale-lily.github.io/spider), and name its folder `spider`.
 #
-#   halo-forge pipeline --config recipe/spider
+#   halo-forge sft train --config recipe/spider --output models/spider
+#   halo-forge benchmark run --config recipe/spider --model models/spider --output scores
+#
+# `halo-forge pipeline --config recipe/spider` adds the reward steps of the section `raft`.
 model: HuggingFaceTB/SmolLM2-360M-Instruct
 output: runs/spider
 sql:
@@ -26,7 +28,7 @@ train:
     dropout: 0  # drawing the masks takes a third of a training step on a CPU
 sft:
   data: spider/train_spider.json
-  epochs: 0.075
+  epochs: 0.21
   learning_rate: 1.0e-3
 raft:
   prompts: spider/train_spider.json

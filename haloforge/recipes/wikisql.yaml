@@ -31,7 +31,7 @@ sft:
 raft:
   prompts: wikisql/train.jsonl
   objective: maxrl
-  cycles: 12
+  cycles: 20
   problems_per_cycle: 64  # a CPU samples a large batch more cheaply
   steps_per_cycle: 4
   samples_per_prompt: 6
@@ -41,7 +41,7 @@ raft:
   keep_adapters: 2
   eval_prompts: wikisql/validation.jsonl
   eval_samples: 1
-  eval_every: 6
+  eval_every: 5
 benchmark:
   prompts: wikisql/test.jsonl
   samples: 1
