@@ -3,6 +3,7 @@
 import re
 import shlex
 from importlib import import_module
+from typing import get_args
 
 import click
 import pytest
@@ -11,12 +12,12 @@ from click.testing import CliRunner
 import haloforge
 from haloforge.cli.main import cli
 from haloforge.cli.stages import parsed
+from haloforge.schema.problem import JudgeName
+from haloforge.schema.sample import Outcome, Sample, Verdict
 from tests.support.paths import ROOT
 
 PAGES = sorted([ROOT / "README.md", *(ROOT / "docs").glob("*.md")])
-BESIDE_CODE = [
-    ROOT / folder / "README.md" for folder in ("jobs/configs", "tests", "tests/support/attacks")
-]
+BESIDE_CODE = [ROOT / folder / "README.md" for folder in ("tests", "tests/support/attacks")]
 COMMAND = re.compile(r"^(?:    |\| [^|]*\| `)(halo-forge [^`\n]+)", re.M)
 
 
@@ -68,6 +69,33 @@ def test_the_page_of_settings_is_what_the_command_prints():
     page = (ROOT / "docs" / "configuration.md").read_text()
     assert page.startswith("# Configuration\n")
     assert page.endswith(printed)
+
+
+def command_rows(group, words=()):
+    for name in group.list_commands(None):
+        command = group.get_command(None, name)
+        if isinstance(command, click.Group):
+            yield from command_rows(command, (*words, name))
+        elif not command.hidden:
+            summary = " ".join(command.help.partition("\n\n")[0].split())
+            yield f"| `{' '.join((*words, name))}` | {summary} |"
+
+
+def test_the_page_of_commands_is_what_their_help_says():
+    table = "\n".join(command_rows(cli))
+    assert f"|---|---|\n{table}\n\n" in (ROOT / "docs" / "cli.md").read_text(), table
+
+
+@pytest.mark.parametrize(
+    ("page", "names"),
+    [
+        ("judges.md", [*get_args(JudgeName), *Outcome]),
+        ("files.md", [*Sample.model_fields, *Verdict.model_fields]),
+    ],
+)
+def test_a_reference_page_leaves_nothing_out(page, names):
+    text = (ROOT / "docs" / page).read_text()
+    assert [name for name in names if f"`{name}`" not in text] == []
 
 
 @pytest.mark.compiler

@@ -22,7 +22,7 @@ from tests.support.fakes.machines import NAMES, told
 from tests.support.paths import FIXTURES, ROOT
 
 GOLDEN = FIXTURES / "golden" / "configs"
-PAGE = ROOT / "jobs" / "configs" / "README.md"
+PAGE = ROOT / "docs" / "gpu.md"
 
 
 def settings_of(name):
