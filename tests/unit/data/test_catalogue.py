@@ -90,7 +90,7 @@ def test_the_list_tells_all_of_one_entry():
         ("{language: python}", "{language: cobol}", "field 'language': unknown language 'cobol'"),
         ("{prompt: question", "{promt: question", "field 'fields': adapter 'problem' has no field"),
         ("{prompt: question, ", "{", "field 'fields': it maps no column to 'prompt'"),
-        ("{path: rows.jsonl}", "{path: a, hub: b/c}", "field 'origin': give 'hub', 'path' or"),
+        ("{path: rows.jsonl}", "{path: a, hub: b/c}", "field 'origin': give exactly one of 'hub'"),
         ("{path: rows.jsonl}", "{hub: b/c, revision: main}", "field 'origin.revision': String"),
         ("{used_for: train}", "{used_for: fun}", "field 'splits.train.used_for': Input should be"),
         ("name: mine", "name: {", ": not valid YAML"),
