@@ -52,7 +52,7 @@ pytestmark = [pytest.mark.ray, pytest.mark.compiler]
         ("verify", 2, "give --input and --output, or --references"),
         ("verify --input good.jsonl", 2, "give --input and --output, or --references"),
         ("verify --input none.jsonl --output v.parquet", 2, "none.jsonl: no such file"),
-        ("verify --input torn.jsonl --output v.parquet", 2, "torn.jsonl, line 1: give field"),
+        ("verify --input torn.jsonl --output v.parquet", 2, "torn.jsonl, line 1: give exactly"),
         ("verify --input twice.jsonl --output v.parquet", 2, "line 2: field 'sample_id': 's'"),
         ("verify --input cobol.jsonl --output v.parquet", 2, "no toolchain for language 'cobol'"),
         ("verify --input twice.jsonl --output v.jsonl", 2, "name a .parquet file"),
