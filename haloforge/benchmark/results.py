@@ -11,6 +11,7 @@ from typing import Any, Literal, TypeVar
 import numpy as np
 from pydantic import NonNegativeInt, ValidationError, model_validator
 
+from haloforge.benchmark.coverage import Coverage
 from haloforge.benchmark.passk import Estimate, estimate, pass_at_k
 from haloforge.console.names import at_fault
 from haloforge.errors import InputError
@@ -144,7 +145,7 @@ class Result(Row):
     trivial. `infra_errors` counts samples that could not be judged, which makes the result
     incomplete. `at_fault` has the ids of problems with faulty tests, which are left out. All but
     `repairs` is measured on first answers. `policy_check` says how well the engines reproduced the
-    trained policy.
+    trained policy. `coverage` has pass@1 over all tasks, if some could not be judged.
     """
 
     schema_version: Literal[1]
@@ -174,6 +175,7 @@ class Result(Row):
     per_problem: dict[str, ProblemCounts]
     policy_check: PolicyCheck | None = None
     episodes: EpisodeCounts | None = None
+    coverage: Coverage | None = None
 
     @model_validator(mode="after")
     def _agrees(self) -> "Result":

@@ -4,6 +4,7 @@ from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from haloforge.benchmark.coverage import Coverage
 from haloforge.benchmark.results import (
     SCHEMA_VERSION,
     MeasureSettings,
@@ -24,6 +25,7 @@ from haloforge.schema import Outcome, Problem, digest
 from haloforge.store.shards import Judged, is_lost
 from haloforge.tasks.measured import departures, official_suite, with_protocol
 from haloforge.tasks.problems import prompts_digest
+from haloforge.tasks.readiness import unready_tasks
 from haloforge.tasks.sql_protocols import evaluators_of
 from haloforge.verify.answers import Answer, answer_of, describe
 from haloforge.verify.settings import VerifySettings
@@ -95,6 +97,7 @@ def score(
         raise InfraError("no sample could be judged; see the outcomes' diagnostics in verdicts/")
     is_published = evaluators_of(problems) or any(each.sql_benchmark for each in problems)
     lost = sum(problem.infra for problem in counts.values())
+    tested = {name: (each.passed, each.n) for name, each in counts.items() if each.tested}
     options = chosen.k, chosen.resamples, settings.seed
     return Result(
         schema_version=SCHEMA_VERSION,
@@ -131,6 +134,7 @@ def score(
         limits=settings.verify.model_dump(include=_LIMITS),
         config=settings.model_dump(mode="json"),
         per_problem=counts,
+        coverage=Coverage.of(tested, len(tested), unready_tasks(chosen.prompts, counts)),
     )
 
 

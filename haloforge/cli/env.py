@@ -1,11 +1,18 @@
 """`halo-forge env`."""
 
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
 
-from haloforge.cli.options import config_option, set_option, settings_of
+from haloforge.cli.options import FILE, LOCAL, config_option, set_option, settings_of
 from haloforge.console.output import json_option, show, to_stderr
+from haloforge.console.sanitize import visible
+
+if TYPE_CHECKING:
+    from haloforge.config import Settings
+
+_READY = Path("ready.jsonl")
 
 
 @click.group("env")
@@ -14,8 +21,8 @@ def env_group() -> None:
 
 
 @env_group.command("prepare")
-@click.argument("name")
-@click.argument("manifests", nargs=-1, required=True, type=click.Path(path_type=Path))
+@click.argument("name", required=False)
+@click.argument("manifests", nargs=-1, type=click.Path(path_type=Path))
 @click.option(
     "--crates",
     type=click.Path(exists=True, file_okay=False, path_type=Path),
@@ -41,11 +48,31 @@ def env_group() -> None:
 )
 @click.option("--no-build", is_flag=True, help="Do not build the Python project itself.")
 @click.option("--no-lock", is_flag=True, help="Ignore the Python project's lock file.")
+@click.option(
+    "--tasks",
+    type=LOCAL,
+    help="A file of tasks from SWE-bench, SWE-Gym, SWE-smith or SWE-rebench, in place of NAME and "
+    "MANIFESTS.",
+)
+@click.option(
+    "--output", type=FILE, help=f"With --tasks: the file for the ready tasks.  [default: {_READY}]"
+)
+@click.option(
+    "--repo",
+    "repos",
+    multiple=True,
+    metavar="NAME",
+    help="With --tasks: prepare only this repository's tasks; may be repeated.",
+)
+@click.option("--retry", is_flag=True, help="With --tasks: try again those that were not ready.")
+@click.option(
+    "--dry-run", is_flag=True, help="With --tasks: only say whose build scripts would run."
+)
 @config_option
 @set_option
 @json_option
 def prepare(
-    name: str,
+    name: str | None,
     manifests: tuple[Path, ...],
     crates: Path | None,
     config: Path | None,
@@ -56,6 +83,11 @@ def prepare(
     no_build: bool = False,
     no_lock: bool = False,
     without: tuple[str, ...] = (),
+    tasks: Path | None = None,
+    output: Path | None = None,
+    repos: tuple[str, ...] = (),
+    retry: bool = False,
+    dry_run: bool = False,
 ) -> None:
     """Installs libraries once, as a read-only environment.
 
@@ -65,10 +97,25 @@ def prepare(
     Programs get the libraries with `--set verify.environment=NAME`, or from the `environment` field
     of their problem.
 
+    With --tasks, it clones the tasks' repositories, installs their Pythons, builds an environment
+    for each version, and checks that each gold patch passes. The same command resumes.
+
     \b
     Example:
         halo-forge env prepare data-science requirements.txt
+        halo-forge env prepare --tasks test.parquet --output ready.jsonl
     """
+    if tasks:
+        if name or crates or extras or requirements or without or no_build or no_lock:
+            raise click.UsageError("--tasks takes the place of NAME, MANIFESTS and their options")
+        settings = settings_of(config, assignments, None)
+        _prepare_tasks(settings, tasks, output or _READY, repos, retry, dry_run, as_json)
+        return
+    if output or repos or retry or dry_run:
+        raise click.UsageError("--output, --repo, --retry and --dry-run need --tasks")
+    if not (name and manifests):
+        raise click.UsageError("give NAME and MANIFESTS, or --tasks")
+
     from haloforge.stages.environments import prepare_environment
     from haloforge.stages.preparing.project import ProjectOptions
 
@@ -79,6 +126,36 @@ def prepare(
     folder = prepare_environment(name, manifests, places, to_stderr, crates, options)
     tree = {"name": name, "digest": folder.name, "folder": folder}
     show(as_json, lambda: tree, lambda: f"{name} {folder.name}")
+
+
+def _prepare_tasks(
+    settings: "Settings",
+    tasks: Path,
+    output: Path,
+    repos: tuple[str, ...],
+    retry: bool,
+    dry_run: bool,
+    as_json: bool,
+) -> None:
+    from haloforge.cli.render.task_sets import readiness_table, readiness_tree
+    from haloforge.console.progress import Report
+    from haloforge.errors import HaloforgeError, InfraError
+    from haloforge.stages.task_sets.prepare import announcement, plan_tasks, prepare_tasks
+    from haloforge.tasks.readiness import Cause
+
+    task_set = plan_tasks(tasks, repos, output)
+    lines, report = announcement(task_set.tasks), Report()
+    if dry_run:
+        show(as_json, lambda: {"plan": lines}, lambda: visible("\n".join(lines)))
+        return
+    for line in lines:
+        report.say(line)
+    results = prepare_tasks(task_set, settings.verify, report, retry)
+    show(as_json, lambda: readiness_tree(results, output), lambda: readiness_table(results, output))
+    if lost := sum(result.cause is Cause.INFRA_ERROR for result in results):
+        raise InfraError(f"{lost} of the tasks could not be checked; the same command tries again")
+    if all(result.cause for result in results):
+        raise HaloforgeError("no task is ready")
 
 
 @env_group.command("list")

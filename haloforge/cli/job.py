@@ -48,7 +48,7 @@ _BUNDLED = ("starter", "formulas", "suite")
 def job_of(stage: str, arguments: tuple[str, ...]) -> "tuple[Job, Settings]":
     """The job and its settings. Raises what the stage's own command would for wrong arguments, and
     InputError for an output that would be lost and for an address with a secret in it."""
-    from haloforge.stages.submit import Job, attached_to, check_secrets, named_files
+    from haloforge.stages.submit import Job, attached_to, check_clones, check_secrets, named_files
 
     if stage not in STAGES:
         raise InputError(f"unknown stage '{stage}'; known: {', '.join(STAGES)}")
@@ -68,6 +68,8 @@ def job_of(stage: str, arguments: tuple[str, ...]) -> "tuple[Job, Settings]":
     own = [text for text in inputs if text.partition("/")[0] not in _BUNDLED]
     problems = {settings.raft.prompts, settings.raft.eval_prompts, settings.benchmark.prompts}
     problems |= {settings.sft.data, *map(str, filter(None, map(given.get, _OF_PROBLEMS)))}
+    for text in problems & {*own}:
+        check_clones(text)
     files = named_files([*own, *(path for text in problems & {*own} for path in attached_to(text))])
     server = settings.ray.address or ""
     if given.get("config") in files and redacted(server) != server:
@@ -88,6 +90,7 @@ def _inputs(stage: str, context: click.Context, settings: "Settings") -> Iterato
         typed = context.get_parameter_source(name) == ParameterSource.COMMANDLINE
         if typed and (option.type in (PLACE, LOCAL) or name in ("model", "models")):
             yield from _texts(given[name])
+    yield from _texts(given.get("manifests"))
     dataset = given.get("dataset")  # if the user's own entry, it names the files of its rows
     if dataset and not given["copy"] and Path(dataset).is_file() and (entry := find_entry(dataset)):
         yield from _texts(entry.origin.path)
@@ -106,6 +109,7 @@ def _check_outputs(stage: str, context: click.Context, settings: "Settings") -> 
     given, command = context.params, context.command.name
     outputs = {name: given[name] for name in OUTPUT_OPTIONS if given.get(name) is not None}
     prints = any(given.get(name) for name in _PRINTING)
+    prints |= stage == "env" and not given.get("tasks")  # an environment goes into the cache
     if command in ("run", "eval", "prepare", "verify") and not prints:
         outputs.setdefault("output", None)
     elif stage == "pipeline":

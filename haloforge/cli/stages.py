@@ -15,6 +15,7 @@ STAGES = {
     "pipeline": ("pipeline",),
     "verify": ("verify",),
     "serve": ("serve",),
+    "env": ("env", "prepare"),
 }
 """The command of each stage; arguments may begin with another of its group (`benchmark eval`)."""
 

@@ -25,8 +25,8 @@ def submit_command(
 ) -> None:
     """Runs a stage as a job on a Ray cluster, and follows its log.
 
-    STAGE is prepare, sft, raft, benchmark, pipeline, verify or serve. ARGUMENTS are the options of
-    that command. With --json, the stage's result comes last in the job's log.
+    STAGE is prepare, sft, raft, benchmark, pipeline, verify, serve or env. ARGUMENTS are the
+    options of that command. With --json, the stage's result comes last in the job's log.
 
     Input files with relative paths are uploaded. Outputs must be absolute paths or URIs.
     Environment variables are not sent, so tokens and keys must be set on the cluster's nodes.

@@ -107,8 +107,9 @@ def _samples(
         with judging_session(settings, rescoring.found.rows) as session:
             rescore(session, rescoring)
     totals = scores(output)
-    text = f"{scores_table(totals)}\nVerdicts: {output}"
-    show(as_json, lambda: scores_tree(totals, output), lambda: text)
+    coverage = rescoring.coverage(totals)
+    text = f"{scores_table(totals, coverage)}\nVerdicts: {output}"
+    show(as_json, lambda: scores_tree(totals, output, coverage), lambda: text)
 
 
 def _references(

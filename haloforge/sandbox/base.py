@@ -350,7 +350,7 @@ class BaseSandbox:
         if self.places.hosts_tests:
             environment |= TEST_ENVIRONMENT
             options[options.index("-I")] = "-s"  # isolated mode would ignore the hash seed
-        *before, python = self.places.interpreter().command
+        *before, python = self.places.spawner().command
         self._launcher = Launcher(
             [*command, *before],
             environment,

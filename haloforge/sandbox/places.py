@@ -43,6 +43,10 @@ PYTHON = (box_python(), *STARTED[1:])
 """Starts the spawner, which then runs commands that begin with this in its own interpreter."""
 
 
+SPAWNER_NEEDS = (3, 9)
+"""An older Python runs only a project's tests, as a program that the system's Python starts."""
+
+
 class Interpreter(NamedTuple):
     """The command that starts Python in sandboxes, and the folders that it needs there."""
 
@@ -84,7 +88,8 @@ class Places:
     def folders(self, programs: tuple[str, ...]) -> list[str]:
         """The folders of `programs` and Python that sandboxes see besides the system's."""
         tools = (str(_folder_of(path)) for path in self._outside_system(programs))
-        names = [*self._first(), *tools, *self.interpreter().folders, *self.shown]
+        pythons = (*self.interpreter().folders, *self.spawner().folders)
+        names = [*self._first(), *tools, *pythons, *self.shown]
         return list(dict.fromkeys(name for name in names if not _is_system(Path(name))))
 
     def interpreter(self) -> Interpreter:
@@ -105,6 +110,13 @@ class Places:
             return Interpreter((command,), folders)
         # pyenv's builds look for libpython in the folder in which they were installed.
         return Interpreter(("env", f"LD_LIBRARY_PATH={home}/lib", command), folders)
+
+    def has_old_python(self) -> bool:
+        return bool(self.python) and self.python_version() < SPAWNER_NEEDS
+
+    def spawner(self) -> Interpreter:
+        """The Python that starts sandboxes, and runs the commands that begin with PYTHON."""
+        return (Places() if self.has_old_python() else self).interpreter()
 
     def python_version(self) -> tuple[int, ...]:
         """The major and minor version of the Python of sandboxes."""

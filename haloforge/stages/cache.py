@@ -16,6 +16,7 @@ from haloforge.verify.storage.snapshots import (
     DATABASES,
     ENVIRONMENTS,
     PROJECTS,
+    PYTHONS,
     environments,
     is_snapshot,
     snapshots_folder,
@@ -89,9 +90,9 @@ def _prune_shared(older_than_days: float, dry_run: bool) -> int:
 
 
 def _snapshots() -> Iterator[CacheEntry]:
-    """An environment that has a name stays, since only its registries could restore it."""
+    """Pythons and environments that have a name stay, since only registries could restore them."""
     named = {*environments().values()}
-    for kind in (PROJECTS, DATABASES, ENVIRONMENTS):
+    for kind in (PROJECTS, DATABASES, ENVIRONMENTS, PYTHONS):
         for path in _folders_in(snapshots_folder() / kind):
             if is_snapshot(str(path)):
                 used = max(
@@ -101,7 +102,7 @@ def _snapshots() -> Iterator[CacheEntry]:
                     kind=kind.removesuffix("s"),
                     path=path,
                     bytes=_size(path),
-                    prunable=path.resolve() not in named,
+                    prunable=kind != PYTHONS and path.resolve() not in named,
                     unused_days=round(max(0.0, time.time() - used) / _DAY_S, 2),
                 )
             elif path.suffix == ".tmp":

@@ -4,6 +4,7 @@ This runs outside the sandbox and may use the network, since manifests are the u
 """
 
 import json
+import os
 import re
 import shutil
 import subprocess
@@ -43,6 +44,7 @@ KINDS = (
 _SHEBANG = re.compile(rb"\A#!(?:/bin/sh\n'''exec'.*\n.*|/.*/python[\d.]*)\n")
 _BY_SUFFIX = {".txt": "python", ".toml": "rust", ".json": "node", ".jar": "java"}
 _HEADERS = {".h", ".hh", ".hpp", ".hxx"}
+_FIXED_TIME = 946_684_800
 _DEBIAN_CRATES = Path("/usr/share/cargo/registry")
 
 
@@ -53,6 +55,7 @@ def prepare_environment(
     say: Callable[[str], None],
     crates: Path | None = None,
     options: ProjectOptions | None = None,
+    project_type: Callable[..., PythonProject] = PythonProject,
 ) -> Path:
     """Builds the libraries of `manifests` for the toolchains in `places`, and returns the snapshot
     that `name` now stands for. `crates` is a folder of unpacked crates to use instead of crates.io.
@@ -74,7 +77,14 @@ def prepare_environment(
         )
     cache_folder().mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="preparing-", dir=cache_folder()) as scratch:
-        build = _Build(Path(scratch).absolute(), places, crates, options or ProjectOptions(), say)
+        build = _Build(
+            scratch=Path(scratch).absolute(),
+            places=places,
+            crates=crates,
+            options=options or ProjectOptions(),
+            say=say,
+            project_type=project_type,
+        )
         build.folder.mkdir()
         for kind, paths in by_kind.items():
             say(f"Preparing {', '.join(path.resolve().name for path in paths)} ...")
@@ -127,6 +137,7 @@ class _Build:
     crates: Path | None
     options: ProjectOptions
     say: Callable[[str], None]
+    project_type: Callable[..., PythonProject]
     project: dict[str, Any] = field(default_factory=dict)
     """The record's fields about a Python project."""
     built_for: dict[str, str] = field(default_factory=dict)
@@ -143,11 +154,11 @@ class _Build:
         if projects:
             first, *others = projects
             with project_folder(str(first)) as folder:
-                project = PythonProject(folder, self.scratch, self.places, self.say, others)
+                project = self.project_type(folder, self.scratch, self.places, self.say, others)
             # A manifest may be given only for its libraries.
             self._build(project, must_succeed=projects[first].name != "pyproject.toml")
             project.install(self.folder, self.options, files)
-            self.project["is_complete"] = True
+            self.project |= {"is_complete": True, "left_out": project.left_out}
         else:
             if (folder := files[0].parent.resolve()) in local_folders(files, folder):
                 self._build(PythonProject(folder, self.scratch, self.places, self.say))
@@ -181,8 +192,16 @@ class _Build:
         for record in target.glob("*.dist-info/RECORD"):
             record.write_bytes(re.sub(rb"(?m)^\.\./.*\n", b"", record.read_bytes()))
         # Sandboxes cannot write byte code. Packages may ship files that do not compile, on purpose.
-        timeless = ["--invalidation-mode", "unchecked-hash", "-s", str(target)]
-        subprocess.run([python, "-I", "-m", "compileall", "-qq", "-j0", *timeless, target])
+        version = self.places.python_version()
+        timeless = ["-s", str(target)] if version >= (3, 9) else ["-d", "."]
+        if version >= (3, 7):
+            timeless += ["--invalidation-mode", "unchecked-hash"]
+        else:  # its byte code holds the source's time
+            for source in target.rglob("*.py"):
+                os.utime(source, (_FIXED_TIME, _FIXED_TIME))
+        subprocess.run(
+            [python, "-I", "-Wignore", "-m", "compileall", "-qq", "-j0", *timeless, target]
+        )
 
     def node(self, manifests: list[Path]) -> None:
         self.built_for["javascript"] = platform_of("javascript", self.places)

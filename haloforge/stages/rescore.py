@@ -15,6 +15,7 @@ from typing import Any
 import pyarrow as pa
 import pyarrow.parquet as pq
 
+from haloforge.benchmark.coverage import Coverage
 from haloforge.config import Settings
 from haloforge.errors import InputError
 from haloforge.runtime.judging import Tally
@@ -30,6 +31,7 @@ from haloforge.store.outputs import Outputs, is_free
 from haloforge.store.run import Identity, differences, open_run
 from haloforge.tasks.measured import read_source
 from haloforge.tasks.problems import begun_with, earlier_readings, prompts_digest
+from haloforge.tasks.readiness import unready_tasks
 from haloforge.tasks.samples import Scan, read_samples, scan
 from haloforge.tasks.sql.predictions import has_queries, problem_order
 from haloforge.tasks.sql_protocols import evaluators_of
@@ -58,6 +60,17 @@ class Rescoring:
     """Whether `output` holds all verdicts, none lost to an infrastructure error."""
     order: tuple[str, ...] = ()
     """The problem of each row, if the rows name none."""
+    unready: frozenset[str] = frozenset()
+    """The tasks that `env prepare --tasks` left out. Their samples are not judged."""
+
+    def coverage(self, totals: "Scores") -> Coverage | None:
+        """Only for tasks that ask for edits, whose scores are by convention over a whole set."""
+        problems = self.problems or {}
+        if not any(problem.asks_for_edits for problem in problems.values()):
+            return None
+        counts = {name: (totals.passed[name], n) for name, n in totals.scored.items()}
+        counts = {name: each for name, each in counts.items() if name in problems}
+        return Coverage.of(counts, len(problems), self.unready)
 
 
 def plan(
@@ -72,7 +85,8 @@ def plan(
         known = {p.problem_id: p for p in _problems(problems, settings, None if fresh else output)}
     known_problems = [*(known or {}).values()]
     order = problem_order(source, problems, known_problems) if has_queries(source) else []
-    scanned = scan(source, known, order)
+    unready = frozenset(unready_tasks(problems or "", known or ()))
+    scanned = scan(source, known, order, unready)
     to_check = [*known_problems, *scanned.kinds.values()]
     check_problems(settings, to_check)
     tested = any(settings.verify.tests(problem) for problem in to_check)
@@ -105,6 +119,7 @@ def plan(
         identity=identity,
         complete=complete,
         order=tuple(order),
+        unready=unready,
     )
 
 
@@ -170,7 +185,9 @@ def _judge(session: Session, rescoring: Rescoring, done: set[str]) -> None:
     problems = {**(known or {}), **kinds}
     ids = None if known is None else frozenset(known)
     judged = bytearray(scanned.rows)  # by position; each pass gets it anew
-    rows = partial(read_samples, rescoring.source.resolve(), ids, judged, rescoring.order)
+    rows = partial(
+        read_samples, rescoring.source.resolve(), ids, judged, rescoring.order, rescoring.unready
+    )
     verify = session.settings.verify
     with (
         shards.ShardWriter(rescoring.work) as writer,
@@ -248,12 +265,17 @@ class Scores:
     """Samples that an infrastructure error kept from being judged in full."""
     at_fault: set[str] = field(default_factory=set)
     """Ids of problems whose own tests or checker are at fault."""
+    passed: Counter[str] = field(default_factory=Counter)
+    scored: Counter[str] = field(default_factory=Counter)
+    """These two count samples by problem. `scored` has every problem with a verdict."""
 
     def add(self, verdict: dict[str, Any]) -> None:
         """Counts one verdict."""
         self.outcomes[verdict["outcome"]] += 1
         self.tiers[verdict["sandbox_tier"]] += 1
         self.lost += shards.is_lost(verdict)
+        self.passed[verdict["problem_id"]] += verdict["outcome"] == Outcome.PASSED
+        self.scored[verdict["problem_id"]] += verdict["outcome"] not in UNSCORED
         if verdict["outcome"] == Outcome.PROBLEM_ERROR:
             self.at_fault.add(verdict["problem_id"])
         if verdict["outcome"] not in UNSCORED:

@@ -38,6 +38,8 @@ from haloforge.schema import digest
 from haloforge.store.outputs import sidecar_path
 from haloforge.store.storage import check_address
 from haloforge.tasks.attached import database_by_id, relative_field
+from haloforge.tasks.forms.swe_bench import is_swe_task
+from haloforge.tasks.readiness import report_path
 from haloforge.verify.own_sources import COMMAND
 
 if TYPE_CHECKING:
@@ -103,8 +105,9 @@ def named_files(values: Iterable[str]) -> tuple[Path, ...]:
                     "above it, or give an absolute path that the cluster can read"
                 )
             files[path] = None
-            if (beside := sidecar_path(path)).is_file():  # it says what is held out
-                files[beside] = None
+            # These say what is held out, and which tasks were not ready.
+            beside = (sidecar_path(path), report_path(path)) if path.is_file() else ()
+            files |= dict.fromkeys(filter(Path.is_file, beside))
     return tuple(files)
 
 
@@ -120,6 +123,21 @@ def attached_to(source: str | None) -> list[str]:
             elif (file := database_by_id(row, Path(source).parent)) and not file.is_absolute():
                 paths[os.path.normpath(file)] = None
     return list(paths)
+
+
+def check_clones(source: str | None) -> None:
+    """Raises InputError if an uploaded file has tasks whose clones the cluster would lack."""
+    if not source or Path(source).is_absolute() or not Path(source).is_file():
+        return
+    first: dict[str, object] = {}
+    with suppress(InputError):  # the job reports what is wrong with its rows
+        _, first = next(read_objects(Path(source)), ("", {}))
+    if is_swe_task(first) and not Path(str(first.get("project") or "")).is_absolute():
+        raise InputError(
+            f"{source}: its tasks need clones and environments, which are too large to upload; "
+            f"make them on the cluster with `halo-forge submit env --tasks {source} --output "
+            "/SHARED/ready.jsonl`, and name that file instead"
+        )
 
 
 def check_output(path: str | Path | None, flag: str) -> None:

@@ -39,12 +39,17 @@ class Scan:
     unused: set[str] = field(default_factory=set)
 
 
-def scan(path: Path, problems: Collection[str] | None, order: Sequence[str] = ()) -> Scan:
+def scan(
+    path: Path,
+    problems: Collection[str] | None,
+    order: Sequence[str] = (),
+    left_out: Collection[str] = (),
+) -> Scan:
     """Reads all of `path` once; arguments are as in `read_samples`. Raises InputError with the
     file, row and field of the first row that cannot be judged or repeats a `sample_id`."""
     result = Scan()
     seen: set[str] = set()
-    for place, row, sample in _read(path, problems, order=order):
+    for place, row, sample in _read(path, problems, order=order, left_out=left_out):
         if sample["sample_id"] in seen:
             raise InputError(f"{place}: field 'sample_id': '{sample['sample_id']}' repeats")
         seen.add(sample["sample_id"])
@@ -63,6 +68,7 @@ def read_samples(
     problems: Collection[str] | None,
     skipped: Sequence[int] = (),
     order: Sequence[str] = (),
+    left_out: Collection[str] = (),
 ) -> Iterator[dict[str, Any]]:
     """The samples in `path` as rows of STORED_SCHEMA. It may be a file of rows, a folder of Parquet
     files, or the folder of a benchmark or cycle with committed samples.
@@ -70,9 +76,10 @@ def read_samples(
     `problems` are the ids of known problems: a row with a `problem_id` must name one of them. Other
     rows hold their problem's fields. A sample without an id gets a digest of its position and
     content. `skipped` has a 1 for each row, by its position, that is left out unparsed. With an
-    `order` of problem ids, the file has predictions for Spider or BIRD.
+    `order` of problem ids, the file has predictions for Spider or BIRD. Rows for the problems in
+    `left_out` are ignored, and have no position.
     """
-    for _, _, sample in _read(path, problems, skipped, order):
+    for _, _, sample in _read(path, problems, skipped, order, left_out):
         yield sample
 
 
@@ -81,6 +88,7 @@ def _read(
     problems: Collection[str] | None,
     skipped: Sequence[int] = (),
     order: Sequence[str] = (),
+    left_out: Collection[str] = (),
 ) -> Iterator[tuple[str, dict[str, Any], dict[str, Any]]]:
     """The place, the original row, and the row of STORED_SCHEMA."""
     files = [path]
@@ -88,6 +96,8 @@ def _read(
         files = sample_shards(path) or sorted(path.glob("*.parquet"))
     index, pin = -1, pinning()
     rows = read_queries(path, order) if order else chain.from_iterable(map(_rows, files))
+    if left_out:
+        rows = (each for each in rows if str(_renamed(each[1]).get("problem_id")) not in left_out)
     for index, (place, original) in enumerate(rows):
         if index < len(skipped) and skipped[index]:
             continue

@@ -2,7 +2,9 @@
 
 import threading
 from dataclasses import dataclass, replace
+from weakref import WeakSet
 
+from haloforge.errors import ResourceError
 from haloforge.languages.language import Language
 from haloforge.sandbox.places import Places
 from haloforge.sandbox.spawner import MORE_MODULES
@@ -13,6 +15,9 @@ from haloforge.verify.settings import VerifySettings
 from haloforge.verify.sql.judge import database_folder
 from haloforge.verify.storage.copies import installed_copies
 from haloforge.verify.toolchains.environment import Environment, load_environment
+
+_MAX_IDLE = 64
+"""A set of tasks may have thousands of environments, and each spawner takes some memory."""
 
 
 @dataclass(frozen=True)
@@ -35,6 +40,7 @@ class Workplaces:
 
     def __init__(self) -> None:
         self._others: dict[tuple[Sandbox, Places], Sandbox] = {}
+        self._alive: WeakSet[Sandbox] = WeakSet()
         self._lock = threading.Lock()
 
     def of(self, problem: Problem | None, sandbox: Sandbox, settings: VerifySettings) -> Workplace:
@@ -51,6 +57,11 @@ class Workplaces:
         if problem and (problem.test_command or problem.permissions):
             is_complete = bool(environment and environment.record.is_complete)
             places = replace(places, hosts_tests=True, system_packages=not is_complete)
+        elif problem and problem.language in ("python", None) and places.has_old_python():
+            raise ResourceError(
+                "Python {}.{} can run only a project's `test_command`; other problems need 3.9 or "
+                "later".format(*places.python_version())
+            )
         if problem and problem.project and problem.language == "python":
             # A later commit's fix is in no library that the project took code from, and may need.
             with_forks = not problem.commit or bool(problem.setup_patch)
@@ -58,12 +69,15 @@ class Workplaces:
         if places == sandbox.places:
             return Workplace(sandbox, settings)
         with self._lock:
-            if (key := (sandbox, places)) not in self._others:
-                self._others[key] = sandbox.with_places(places)
-        return Workplace(self._others[key], settings, environment)
+            other = self._others.pop((sandbox, places), None) or sandbox.with_places(places)
+            self._others[sandbox, places] = other
+            self._alive.add(other)
+            if len(self._others) > _MAX_IDLE:  # its spawner ends once no problem uses it
+                del self._others[next(iter(self._others))]
+        return Workplace(other, settings, environment)
 
     def close(self) -> None:
         """Ends the programs that are running in them."""
         with self._lock:
-            for sandbox in self._others.values():
+            for sandbox in self._alive:
                 sandbox.close()

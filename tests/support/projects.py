@@ -72,6 +72,15 @@ PYTEST_FILES = {
     "tests/test_b.py": "import unittest\nfrom calc.core import add\n\nclass T(unittest.TestCase):\n"
     "    def test_different(self):\n        self.assertEqual(add(1, 2), 3)\n",
 }
+UNITTEST_FILES = {
+    "src/calc/__init__.py": "",
+    "tests/__init__.py": "",
+    "tests/test_a.py": "import unittest\nfrom calc.core import add\n\nclass T(unittest.TestCase):\n"
+    "    def test_same(self):\n        self.assertEqual(add(2, 2), 4)\n",
+    "tests/test_b.py": "import unittest\nfrom calc.core import add\n\nclass T(unittest.TestCase):\n"
+    "    def test_different(self):\n        with self.subTest(1):\n"
+    "            self.assertEqual(add(1, 2), 3)\n",
+}
 RUST_TESTS = """
 #[test]
 fn same() { assert_eq!(calc::add(2, 2), 4); }
@@ -101,6 +110,10 @@ JAVASCRIPT = "function add(a, b) { return a + b; }\nmodule.exports = { add };\n"
 EXAMPLES = {
     "pytest": Example(
         project("python -m pytest tests", "src/calc/core.py", PYTEST_FILES),
+        "def add(a, b):\n    return a + b\n",
+    ),
+    "unittest": Example(
+        project("python -m unittest", "src/calc/core.py", UNITTEST_FILES),
         "def add(a, b):\n    return a + b\n",
     ),
     "cargo": Example(

@@ -1,4 +1,4 @@
-"""Prepares the environment that `make test-all` judges programs in, since tests ask no registry."""
+"""Prepares the environments for `make test-all`, since tests ask no registry."""
 
 import shutil
 import sys
@@ -8,6 +8,9 @@ from pathlib import Path
 from haloforge.errors import InputError
 from haloforge.sandbox.places import Places
 from haloforge.stages.environments import prepare_environment
+from haloforge.stages.preparing.interpreters import find_python
+from haloforge.stages.preparing.tools import find_uv
+from haloforge.stages.task_sets.pythons import provide_python
 from haloforge.verify.storage.snapshots import environment_named
 from tests.support.paths import ROOT
 
@@ -16,11 +19,13 @@ PACKAGES = "librust-tokio-dev librust-serde-json-dev nlohmann-json3-dev junit5 l
 MANIFESTS = sorted((ROOT / "tests" / "support" / "libraries").iterdir())
 CRATES, HEADERS = Path("/usr/share/cargo/registry"), Path("/usr/include/nlohmann")
 JARS = ("junit-platform-console-standalone", "gson")
+OLD_PYTHONS = {version: f"{NAME}-{version}" for version in ("3.6", "3.7", "3.8")}
+"""Environments that have only pytest."""
 
 
 def is_current():
     try:
-        prepared = environment_named(NAME).stat().st_ctime
+        prepared = min(environment_named(n).stat().st_ctime for n in (NAME, *OLD_PYTHONS.values()))
     except InputError:
         return False
     return all(path.stat().st_mtime < prepared for path in (*MANIFESTS, Path(__file__)))
@@ -35,6 +40,15 @@ def main():
         shutil.copytree(HEADERS, Path(include, "vendored", HEADERS.name))
         manifests = [*MANIFESTS, *jars, Path(include)]
         prepare_environment(NAME, manifests, Places(), print, CRATES).touch()
+    prepare_old_pythons()
+
+
+def prepare_old_pythons():
+    for version, name in OLD_PYTHONS.items():
+        python = find_python(find_uv(), f"=={version}.*") or provide_python(version, sys.stderr)
+        with tempfile.TemporaryDirectory() as project:
+            Path(project, "empty.py").touch()
+            prepare_environment(name, [Path(project)], Places(python=python), print).touch()
 
 
 if __name__ == "__main__" and not is_current():

@@ -10,6 +10,7 @@ from rich.table import Table
 from rich.text import Text
 
 from haloforge.benchmark.compare import Comparison, protocol_of, with_short_names
+from haloforge.benchmark.coverage import Coverage
 from haloforge.benchmark.passk import Estimate
 from haloforge.benchmark.results import Result, faults_of
 from haloforge.benchmark.summary import (
@@ -134,6 +135,8 @@ def _facts(results: Mapping[str, Result]) -> list[str]:
             lines.append(
                 f"{name}: INCOMPLETE, {result.infra_errors} samples lost to infrastructure errors"
             )
+        if result.coverage:
+            lines.append(f"{name}: {result.coverage}")
     if faults := faults_of(results.values()):
         lines.append(f"Left out of all metrics: {at_fault(faults)}")
     if not any(m.startswith("pass@") for result in results.values() for m in result.measures):
@@ -206,7 +209,7 @@ def columns(rows: Sequence[Sequence[str]], whole: bool = False) -> list[str]:
     return ["".join(segment.text for segment in line).rstrip() for line in lines]
 
 
-def scores_table(found: "Scores") -> str:
+def scores_table(found: "Scores", coverage: Coverage | None = None) -> str:
     """Outcomes with counts and rewards, then unscored samples, sandbox and toolchains."""
     scored = num_scored(found.outcomes)
     rows = [
@@ -225,6 +228,8 @@ def scores_table(found: "Scores") -> str:
     if found.at_fault:
         samples = found.outcomes[Outcome.PROBLEM_ERROR]
         lines.append(f"not scored: {at_fault(sorted(found.at_fault), samples)}")
+    if coverage:
+        lines.append(str(coverage))
     lines.append(f"sandbox: {_counted(found.tiers)}; toolchains: {_counted(found.toolchains)}")
     return "\n".join(lines)
 

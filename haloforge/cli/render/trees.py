@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from haloforge.benchmark.compare import compare
+from haloforge.benchmark.coverage import Coverage
 from haloforge.benchmark.results import Result
 from haloforge.cli.render.comparison import comparison_tree
 from haloforge.model.adapter import read_info
@@ -57,7 +58,7 @@ def trained_tree(policy: Policy) -> dict[str, Any]:
     return {"model": shown(policy.name), "training": read_info(policy.folder).training}
 
 
-def scores_tree(found: "Scores", output: Path) -> dict[str, Any]:
+def scores_tree(found: "Scores", output: Path, coverage: Coverage | None = None) -> dict[str, Any]:
     """Outcomes with their share of the scored samples and mean reward. `lost` counts samples that
     infrastructure errors kept from being judged; `at_fault` are problems with wrong tests."""
     counts = {name: n for name, n in found.outcomes.most_common() if name not in UNSCORED}
@@ -76,6 +77,7 @@ def scores_tree(found: "Scores", output: Path) -> dict[str, Any]:
         },
         "sandbox_tiers": found.tiers,
         "toolchains": {name: count for name, count in found.toolchains.items() if count},
+        "coverage": coverage and coverage.model_dump(),
     }
 
 

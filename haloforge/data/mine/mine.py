@@ -23,6 +23,7 @@ from haloforge.schema import Limits, Problem, digest
 from haloforge.store.cache import cache_folder
 from haloforge.verify.project.folders import snapshot_of
 from haloforge.verify.settings import FLEET, VerifySettings
+from haloforge.verify.toolchains.environment import record_of
 
 LARGE = 2000
 """From this many functions on, a local Ray is worth its start."""
@@ -91,6 +92,7 @@ def mine(
         output, location if "://" in location else str(Path(location).resolve()), fresh
     )
     verify = settings.verify
+    _check_python(verify)
     frozen = Frozen(location, choices.keep, verify.environment_of())
     files, snapshot = frozen.files, snapshot_of(frozen.tree)
     base = Problem.model_construct(
@@ -198,3 +200,15 @@ def _limits(settings: VerifySettings) -> Limits:
     return Limits(
         **{name: value for name, value in limits_of(settings).items() if value > usual[name]}
     )
+
+
+def _check_python(verify: VerifySettings) -> None:
+    places = verify.places()
+    if environment := verify.environment_of():
+        places = record_of(environment).with_python(places)
+    if places.has_old_python():
+        version = ".".join(map(str, places.python_version()))
+        raise InputError(
+            f"mining needs Python 3.9 or later, but the tests would run on {version}; prepare the "
+            "environment with `--set verify.python=PATH`"
+        )

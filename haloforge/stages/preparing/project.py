@@ -2,9 +2,10 @@
 
 import os
 import shutil
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
+from typing import IO
 
 from haloforge.errors import InputError, ResourceError
 from haloforge.sandbox.places import Places, box_python
@@ -35,6 +36,8 @@ class PythonProject:
     """A copy of the project in `folder`, since builds and uv write into their project. `others`
     are more projects that it needs."""
 
+    _log: IO[str] | None = None
+
     def __init__(
         self,
         folder: Path,
@@ -62,6 +65,8 @@ class PythonProject:
         self._folder, self._workspace = copies[folder], Package(copies[workspace])
         self._also_tested = [copies.get(each.resolve()) for each in (workspace, *others)]
         self._own = [each for each in self._packages if each.folder.is_relative_to(self._folder)]
+        self.left_out: list[str] = []
+        """What could not be installed, if that is no error."""
 
     def build(self, environment: Path, wanted: bool = True, must_succeed: bool = True) -> Additions:
         """Adds the metadata, scripts, extensions and generated files of the project's packages.
@@ -99,9 +104,7 @@ class PythonProject:
 
     def install(self, environment: Path, options: ProjectOptions, files: Sequence[Path]) -> None:
         """Adds the libraries, with those of more requirements `files`. It must follow `build`."""
-        chosen, venv = self._chosen(options.extras), self._scratch / "venv"
-        self._run(["venv", "--quiet", "--no-project", str(venv)])
-        self._python = str(venv / "bin/python")
+        chosen, venv = self._chosen(options.extras), self._enter_venv()
         if not options.lock:
             (self._workspace.folder / "uv.lock").unlink(missing_ok=True)
         lines = [line for package in self._packages for line in package.requires]
@@ -122,6 +125,18 @@ class PythonProject:
         # haloforge's own pytest needs only what Python has from this version on.
         runner = ["pytest"] if self.places.python_version() < (3, 11) else []
         self._add_libraries([*lines, *runner, *options.requirements], options)
+        self._keep_libraries(environment)
+
+    def _enter_venv(self) -> Path:
+        """Makes the virtual environment into which all further commands install."""
+        venv = self._scratch / "venv"
+        if not venv.exists():
+            self._run(["venv", "--quiet", "--no-project", str(venv)])
+            self._python = str(venv / "bin/python")
+        return venv
+
+    def _keep_libraries(self, environment: Path) -> None:
+        venv = self._enter_venv()
         [libraries] = venv.glob("lib/*/site-packages")
         for path in libraries.iterdir():
             if not path.name.startswith(("_virtualenv", "__pycache__")):
@@ -180,10 +195,7 @@ class PythonProject:
             "overrides": options.requirements,
             "excludes": self._excluded(options),
         }
-        words = ["pip", "install"]
-        for name in filter(files.get, files):
-            (path := self._scratch / f"{name}.txt").write_text("\n".join(files[name]))
-            words.append(f"--{name}={path.as_uri()}")
+        words = ["pip", "install", *self._as_options(files)]
         for package in self._packages:
             for tool in ("poetry", "pdm"):
                 sources = table(package.pyproject, "tool", tool, "source")
@@ -191,11 +203,19 @@ class PythonProject:
         advice = "; to replace a requirement, add --with 'NAME==VERSION'"
         self._run(words, advice + ", and to ignore the lock file, --no-lock" * bool(locked))
 
+    def _as_options(self, files: Mapping[str, Sequence[str]]) -> list[str]:
+        """For each of uv's options that takes a file of requirements, one with these lines."""
+        words = []
+        for name in filter(files.get, files):
+            (path := self._scratch / f"{name}.txt").write_text("\n".join(files[name]))
+            words.append(f"--{name}={path.as_uri()}")
+        return words
+
     def _run(self, words: Sequence[str], advice: str = "", **variables: str) -> None:
         # Hard links into uv's cache would let a later change of that reach the snapshot.
         variables |= {"UV_LINK_MODE": "copy", "UV_PYTHON_DOWNLOADS": "never", "VIRTUAL_ENV": ""}
         command = [self._uv, *words, "--python", self._python]
-        run_tool(command, self._original, self._folder, variables, advice)
+        run_tool(command, self._original, self._folder, variables, advice, self._log)
 
 
 def _move(source: Path, target: Path) -> None:

@@ -8,7 +8,7 @@ import sys
 import tomllib
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import Any
+from typing import IO, Any
 
 from haloforge.errors import InputError, ResourceError
 from haloforge.files.specs import read_text
@@ -55,11 +55,14 @@ def run_tool(
     folder: Path,
     variables: Mapping[str, str] | None = None,
     advice: str = "",
+    log: IO[str] | None = None,
 ) -> str:
-    """The output of a tool, whose progress and errors go to the terminal."""
+    """The output of a tool, whose progress and errors go to `log`, or else to the terminal."""
     tool, given = Path(argv[0]).name, {**os.environ, **(variables or {})}
     try:
-        done = subprocess.run(argv, cwd=folder, env=given, stdout=subprocess.PIPE, text=True)
+        done = subprocess.run(
+            argv, cwd=folder, env=given, stdout=subprocess.PIPE, stderr=log, text=True
+        )
     except FileNotFoundError:
         raise ResourceError(f"{manifest} needs {tool}: apt-get install {tool}") from None
     if done.returncode:

@@ -1,96 +1,118 @@
-"""The rows of SWE-bench (Jimenez et al. 2024) and SWE-smith (Yang et al. 2025).
+"""The rows of SWE-bench (Jimenez et al. 2024), SWE-Gym (Pan et al. 2024), SWE-smith (Yang et al.
+2025) and SWE-rebench (Badertdinov et al. 2025).
 
 They name a repository and container images. In their place, a problem gets a local clone and a
-prepared environment, which are both found by the repository's name.
+prepared environment.
 """
 
-import re
 from collections.abc import Mapping
-from pathlib import Path
+from dataclasses import asdict
 from typing import Any
 
 from haloforge.errors import InputError
 from haloforge.files.rows import Row
-from haloforge.schema import PERMISSIONS, Problem
-from haloforge.tasks.attached import folder_of
+from haloforge.schema import Problem
 from haloforge.tasks.forms.adapter import Adapted, LeftOut, no_problem, turns, unix
-from haloforge.tasks.forms.fields import text, texts
+from haloforge.tasks.forms.fields import text, texts, unpacked, wrong
+from haloforge.tasks.forms.swe_commands import ListedTests, Tests
+from haloforge.tasks.forms.swe_repositories import CLONES, Repository
 from haloforge.tasks.parsing import parse_problem
 from haloforge.tasks.patches import ProjectFiles
 from haloforge.tasks.task import Task
 from haloforge.verify.edits.diffs import diff_of
-from haloforge.verify.project.commits import commit_id, is_repository
+from haloforge.verify.project.commits import commit_id
 from haloforge.verify.storage.snapshots import environments
 
-_CLONES = "repos"
-_MIRROR = re.compile(r"[^/]+/([^/]+?)__([^/]+)\.([0-9a-f]{8})")
-"""SWE-smith names its copy of a repository by the owner, the name and the commit."""
-_OVERRIDES = ("environment", "test_command", "permissions", "limits", "language", "solution_files")
+_OVERRIDES = ("test_command", "permissions", "limits", "language", "solution_files")
 _LIMITS = {"wall_s": 1800, "cpu_s": 1800, "memory_mb": 4096, "file_mb": 512, "output_kb": 2**14}
-_OWN_RUNNERS: dict[str, dict[str, Any]] = {
-    # Without conftest.py, sympy's tests behave as under its `bin/test`. SWE-bench also turns off
-    # sympy's cache, which makes some verdicts take many minutes.
-    "sympy/sympy": {
-        "command": "pytest --noconftest --assert=plain -p no:warnings",
-        "permissions": ["processes"],
-    }
+_PREPARE = "`halo-forge env prepare --tasks FILE`"
+_NEED_IMAGES = {
+    "R2E-Gym": {"docker_image", "expected_output_json"},
+    "Multi-SWE-bench": {"org", "fix_patch", "f2p_tests"},
+    "SWE-bench Pro": {"before_repo_set_cmd", "selected_test_files_to_run"},
+    "SWE-bench Multimodal": {"image_assets", "FAIL_TO_PASS"},
 }
+"""The columns of the sets whose tests can be run only in their own images."""
 
 
 def is_swe_task(row: Mapping[str, Any]) -> bool:
-    return {"instance_id", "repo", "FAIL_TO_PASS"} <= row.keys()
+    return {"instance_id", "repo", "FAIL_TO_PASS"} <= row.keys() or bool(_set_with_images(row))
+
+
+def refuse_images(row: Row) -> None:
+    """Raises InputError for a row of a set that needs its Docker images."""
+    if name := _set_with_images(row):
+        raise InputError(
+            f"{row.place}: this is a row of {name}, whose tests need its Docker images; haloforge "
+            "reads SWE-bench, SWE-Gym, SWE-smith and SWE-rebench"
+        )
+
+
+def _set_with_images(row: Mapping[str, Any]) -> str | None:
+    if row.get("test_command"):
+        return None
+    found = (name for name, columns in _NEED_IMAGES.items() if all(map(row.get, columns)))
+    return next(found, None)
+
+
+def install_config(row: Row) -> dict[str, Any]:
+    """The recipe that a row of SWE-rebench carries. It is empty for other rows."""
+    config = unpacked(row, "install_config") or {}
+    if not isinstance(config, dict) or not isinstance(config.get("env_vars") or {}, dict):
+        raise wrong(row, "install_config", "an object, with an object in 'env_vars'")
+    return config
+
+
+def named_environment(row: Row) -> str:
+    """The prepared environment that a row names. SWE-rebench has a conda file in that column."""
+    name = text(row, "environment")
+    return "" if "\n" in name else name
 
 
 def adapt(row: Row) -> Adapted:
     """The task as a problem of judge `patch`, with the gold patch as reference and as answer."""
-    repo, mirror = text(row, "repo"), _MIRROR.fullmatch(text(row, "repo"))
-    owner, _, name = (f"{mirror[1]}/{mirror[2]}" if mirror else repo).rpartition("/")
-    copy = [repo.partition("/")[2]] if mirror else []
-    if not (clone := _clone(row, [*copy, f"{owner}__{name}", f"{owner}/{name}", name])):
+    refuse_images(row)
+    repository = Repository.of(row)
+    if not (clone := repository.clone_for(row)):
         return no_problem(
-            f"there is no clone of {owner}/{name}; clone it to {_CLONES}/{name}, in the current "
-            "folder or beside this file"
+            f"there is no clone of {repository}; clone it to {CLONES}/{repository.name}, in the "
+            f"current folder or beside this file, or run {_PREPARE}"
         )
-    commit = text(row, "base_commit")
-    if mirror:  # its `base_commit` has the bug already, and its copy has a history of its own
-        commit = "HEAD" if clone.name in copy else mirror[3]
-    lists = {key.lower(): texts(row, key) for key in ("FAIL_TO_PASS", "PASS_TO_PASS")}
+    if not clone.exists():
+        raise InputError(
+            f"{row.place}: this machine lacks the clone {clone}; run {_PREPARE} on it, or "
+            "`halo-forge submit env --tasks FILE` for a cluster"
+        )
     patch, test_patch = text(row, "patch"), text(row, "test_patch")
+    commit = repository.commit_for(row, clone)
     try:
         fields: dict[str, Any] = {"project": str(clone), "commit": commit_id(str(clone), commit)}
         files = ProjectFiles(Problem.model_construct(**fields))
         hidden, changes = files.changes("test_patch", test_patch), files.changes("patch", patch)
     except InputError as error:
         raise InputError(f"{row.place}: {error}") from None
-    if mirror:
+    if repository.copied_at:
         broken = {path: content for path, content in changes.items() if content is not None}
         fields["setup_patch"], patch = patch, diff_of(broken, {p: files.get(p) for p in changes})
-    runner = _OWN_RUNNERS.get(repo, {"command": "pytest --rootdir=.", "permissions": PERMISSIONS})
-    paths = [path for path in hidden if hidden[path] and re.search(r"/test_\w+\.py$", path)]
-    if repo not in _OWN_RUNNERS and not row.get("test_command"):
-        # The lists were read from logs, and also have words such as `[100%]`.
-        named = {
-            test.partition("::")[0] for tests in lists.values() for test in tests if "::" in test
-        }
-        paths = sorted(path for path in named if hidden.get(path) or path in files)
-        lists["pass_to_pass"] = [t for t in lists["pass_to_pass"] if t.partition("::")[0] in paths]
-        if not any(re.match(r"[^:]+\.\w+::", test) for test in lists["fail_to_pass"]):
-            return no_problem("its tests are not named as pytest names them; add a 'test_command'")
+    listed = ListedTests(texts(row, "FAIL_TO_PASS"), texts(row, "PASS_TO_PASS"), files, hidden)
+    if not (tests := _tests(row, listed)):
+        return no_problem(
+            "its tests are not named as pytest or unittest names them; add a 'test_command'"
+        )
     known = environments()
-    names = (text(row, "instance_id"), f"{name}-{row.get('version')}", name)
-    failing = "\n".join(["These tests fail:", *lists["fail_to_pass"][:5]])
-    fields |= lists | {
+    names = (text(row, "instance_id"), f"{repository.name}-{row.get('version')}", repository.name)
+    failing = "\n".join(["These tests fail:", *tests.fail_to_pass[:5]])
+    fields |= asdict(tests) | {
         "problem_id": text(row, "instance_id"),
         "prompt": unix(text(row, "problem_statement")).strip() or failing,
         "judge": "patch",
         "test_patch": test_patch or None,
-        "test_command": [*runner["command"].split(), *paths],
-        "permissions": [*runner["permissions"]],
+        "permissions": [*tests.permissions],
         "limits": _LIMITS,
-        "environment": next(filter(known.get, names), None),
+        "environment": named_environment(row) or next(filter(known.get, names), None),
         "reference": patch or {},
         "difficulty": text(row, "difficulty") or None,
-        "source": repo,
+        "source": text(row, "repo"),
     }
     problem = parse_problem(
         fields | {key: row[key] for key in _OVERRIDES if row.get(key)}, row.place
@@ -102,10 +124,9 @@ def adapt(row: Row) -> Adapted:
     )
 
 
-def _clone(row: Row, names: list[str]) -> Path | None:
-    if given := text(row, "project"):
-        return folder_of(row.place) / Path(given).expanduser()
-    folders = (top / below for top in (folder_of(row.place), Path.cwd()) for below in (_CLONES, ""))
-    return next(
-        filter(is_repository, (folder / name for folder in folders for name in names)), None
-    )
+def _tests(row: Row, listed: ListedTests) -> Tests | None:
+    if text(row, "repo") == "sympy/sympy":
+        return listed.of_sympy()
+    if row.get("test_command"):
+        return Tests([], listed.fail_to_pass, listed.pass_to_pass)
+    return listed.of_pytest(install_config(row)) or listed.of_unittest()

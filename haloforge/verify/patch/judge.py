@@ -26,6 +26,7 @@ from haloforge.verify.storage.trees import Tree, edited, file_text
 from haloforge.verify.workplaces import Workplace
 from haloforge.verify.workspace.workspace import Workspace
 
+PASSES_UNCHANGED = f"{AT_FAULT}tests pass without any change"
 _SPARE_S, _SLOWER = 60, 10
 """A completion's tests get at most this much time, plus this multiple of the reference's."""
 SLOW_MS, _EARLY_SHARE = 4000, 0.3
@@ -132,8 +133,9 @@ class PatchedProject(Project):
             if (path := name.partition("::")[0]) not in tree:
                 path = ""
             if path not in words:
-                paths = [path] if path else [*filter(tree.get, self._arguments)] or tree
-                words[path] = {w for p in paths for w in re.findall(r"\w+", file_text(tree, p))}
+                paths = [path] if path else self._runner.test_files(self._arguments, tree) or tree
+                texts = (f"{each} {file_text(tree, each)}" for each in paths)
+                words[path] = {word for text in texts for word in re.findall(r"\w+", text)}
             if not {*re.findall(r"\w+", name.removeprefix(path).partition("[")[0])} <= words[path]:
                 doubtful.append(name)
         for test in self._run(self.fix, Lists(doubtful)).tests.values() if doubtful else ():
@@ -151,7 +153,7 @@ class PatchedProject(Project):
         run = self._run({}, lists, max_wall_s=_allowed_s(baseline))
         wanted = [*(run.tests if lists.names else baseline.expected or run.tests)]
         if self._outcome(run, wanted).outcome is Outcome.PASSED:
-            raise ProblemFaultError(f"{AT_FAULT}tests pass without any change")
+            raise ProblemFaultError(PASSES_UNCHANGED)
         if not self.fix and (name := self._lacking(run, changed(self._tree, self._hidden))):
             raise ProblemFaultError(f"{AT_FAULT}tests import {name}, which the environment lacks")
         whole_ms = baseline.run_ms or 0.0

@@ -7,9 +7,9 @@ from dataclasses import replace
 from pathlib import Path
 
 from haloforge.errors import InfraError
-from haloforge.sandbox.places import PYTHON
 from haloforge.verify.judges.judgement import last_words
 from haloforge.verify.limits import compile_limits
+from haloforge.verify.project.python_scripts import python_command
 from haloforge.verify.storage.shared_files import blob_id, shared_folder, store
 from haloforge.verify.storage.trees import Tree
 from haloforge.verify.workplaces import Workplace
@@ -17,6 +17,7 @@ from haloforge.verify.workplaces import Workplace
 _LEAST_BYTES, _MAX_MODULE_BYTES = 300_000, 400_000
 """Smaller projects gain little. Larger modules are usually generated, and seldom imported."""
 _SECONDS, _OUTPUT_KB = 600, 2**19
+_HASHES_SINCE = (3, 7)
 _COMPILING = threading.Lock()  # the episodes of a problem all begin at once
 _NOT_IMPORTED = re.compile(r"(?:^|/)(?:tests?|docs?|examples|benchmarks)/|^testing/")
 # The flags of PEP 552 make Python compare the source's hash, so a changed file is compiled again.
@@ -41,9 +42,10 @@ def byte_code(tree: Tree, place: Workplace) -> Tree:
         if path.endswith(".py") and isinstance(content, bytes) and not _NOT_IMPORTED.search(path)
         if len(content) <= _MAX_MODULE_BYTES
     }
-    if sum(map(len, sources.values())) < _LEAST_BYTES:
+    version = place.sandbox.places.python_version()
+    if sum(map(len, sources.values())) < _LEAST_BYTES or version < _HASHES_SINCE:
         return {}
-    ending = ".cpython-{}{}.pyc".format(*place.sandbox.places.python_version())
+    ending = ".cpython-{}{}.pyc".format(*version)
     shared = shared_folder()
     stored = {path: shared / (blob_id(content) + ending) for path, content in sources.items()}
     with _COMPILING:
@@ -59,9 +61,8 @@ def byte_code(tree: Tree, place: Workplace) -> Tree:
 def _compile(missing: dict[Path, bytes], place: Workplace) -> None:
     limits = compile_limits(place.settings)
     limits = replace(limits, wall_s=_SECONDS, cpu_s=_SECONDS, output_kb=_OUTPUT_KB)
-    ran = place.sandbox.run(
-        (*PYTHON, "-c", _SCRIPT), {}, marshal.dumps([*missing.values()], 2), limits
-    )
+    command = python_command(_SCRIPT, place.sandbox.places)
+    ran = place.sandbox.run(command, {}, marshal.dumps([*missing.values()], 2), limits)
     if not ran.clean:
         raise InfraError(f"compiling the project's modules {last_words(ran)}")
     for file, line in zip(missing, ran.stdout.splitlines(), strict=True):

@@ -12,11 +12,11 @@ from haloforge.verify.project.ctest import CTest
 from haloforge.verify.project.go import GoTest
 from haloforge.verify.project.junit import JUnit
 from haloforge.verify.project.node import Jest, NodeTest, Vitest
-from haloforge.verify.project.python import Pytest
+from haloforge.verify.project.python import Pytest, Unittest
 from haloforge.verify.project.runner import Runner
 from haloforge.verify.storage.trees import Tree
 
-RUNNERS = (Pytest(), Cargo(), GoTest(), JUnit(), NodeTest(), Jest(), Vitest(), CTest())
+RUNNERS = (Pytest(), Unittest(), Cargo(), GoTest(), JUnit(), NodeTest(), Jest(), Vitest(), CTest())
 _LAUNCHERS = re.compile(r"(?:python[\d.]* -m|npx|uv run) ")
 
 
@@ -29,15 +29,15 @@ def runner_of(command: Sequence[str], tree: Tree) -> tuple[Runner, list[str]]:
     if launcher := _LAUNCHERS.match(" ".join(words)):
         words = words[launcher[0].count(" ") :]
     for runner in RUNNERS:
-        name = runner.name.split()
-        if words[: len(name)] == name:
+        if (arguments := runner.arguments_in(words)) is not None:
             if shell := {"&&", "||", "|", ";", ">"}.intersection(words):
                 raise InputError(f"field 'test_command': no shell runs it, so '{min(shell)}' fails")
-            return runner, words[len(name) :]
+            return runner, arguments
     known = ", ".join(f"'{runner.name}'" for runner in RUNNERS)
     raise InputError(
         f"field 'test_command': expected one that begins with {known}, not '{shlex.join(words)}'; "
-        "pytest also runs the tests of unittest, and junit those of Maven and Gradle projects"
+        "Django's runtests.py and `manage.py test` work too, and junit runs the tests of Maven and "
+        "Gradle projects"
     )
 
 

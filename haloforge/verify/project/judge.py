@@ -2,7 +2,7 @@
 
 A completion shares a process with the tests and can write a report of its own. So one that passes
 runs a second time, with tests that fail with a random token when they reach their end. It must
-then report that token. Under pytest, tests report it in the first run instead. `docs/projects.md`
+then report that token. In Python, tests report it in the first run instead. `docs/projects.md`
 says which forgeries remain possible.
 """
 
@@ -42,6 +42,7 @@ FORGED = "the tests were reported as passed, but they did not reach their end"
 SKIPS = "the project turns off some of its tests"
 """The start of the diagnostics of a pass that left tests out."""
 _TEST_SOURCE = re.compile(r"(?i)(?:test|spec).*\.(?:py|[cm]?[jt]sx?|rs|go|java|c|cc|cpp)$")
+_CHECKS = re.compile(rb"assert|\btest|Test|raise")
 _PAGE = 4096  # the least that a file takes in a sandbox
 Expected = dict[str, bool]
 """The tests that must pass, and whether each must also report the token in the second run."""
@@ -266,7 +267,7 @@ class Project:
         starts = self._runner.starts_processes or "processes" in granted
         threads = self._runner.least_threads if starts else THREADS
         build_s = settings.compile_wall_s * self._runner.compilations
-        tests = (n for n in tree if _TEST_SOURCE.search(n) and isinstance(tree[n], bytes))
+        tests = (name for name in tree if _holds_tests(name, tree[name]))
         memory_mb = max(limits.memory_mb, settings.compile_memory_mb if starts else 0)
         return replace(
             limits,
@@ -284,6 +285,14 @@ class Project:
             shared_memory="shared_memory" in granted,
             only_fixed=tuple(tests) if "writable_tree" in granted else None,
         )
+
+
+def _holds_tests(path: str, content: bytes | str) -> bool:
+    """A Python module among the tests that checks nothing is a fixture, which tests may rewrite."""
+    if not (isinstance(content, bytes) and _TEST_SOURCE.search(path)):
+        return False
+    is_module = path.endswith(".py") and "test" not in path.rpartition("/")[2].lower()
+    return not is_module or _CHECKS.search(content) is not None
 
 
 def _wanted_tests(run: Run, expected: Expected | None, may_skip: bool) -> list[str]:

@@ -1,6 +1,6 @@
 """Sets pytest up in a sandbox as it would be in the project's virtual environment.
 
-It is sent as text, so it can import only the standard library and what the project has.
+It is sent as text and must run on Python 3.6 (see `python_scripts.py`).
 """
 
 import json
@@ -20,6 +20,7 @@ CASES = "haloforge-cases"
 LISTED = ".haloforge-listed.json"
 """If this file exists, only the tests that it lists are run."""
 _LONGEST_ID = 100
+_OF_UNITTEST = re.compile(r"(\w+) \(([\w.]+)\)(?: - (.+))?")
 _POSITIONS = re.compile(r"(.*::[^\[]*)@(\d+(?:,\d+)*)")
 
 
@@ -27,7 +28,7 @@ class Cases:
     """A plugin that selects the cases of a parametrised test by position, as in `a.py::test@0,3`.
     Their ids may hold a date or an address, and so differ between runs."""
 
-    def __init__(self, arguments: Sequence[str]) -> None:
+    def __init__(self, arguments: "Sequence[str]") -> None:
         self.__name__ = CASES
         self._renames = BY_POSITION in arguments
         self._wanted: dict[str, set[int]] = {}
@@ -35,7 +36,8 @@ class Cases:
         self._counts: Counter[str] = Counter()
         self.arguments = []
         for word in arguments:
-            if given := _POSITIONS.fullmatch(word):
+            given = _POSITIONS.fullmatch(word)
+            if given:
                 self.arguments += [] if given[1] in self._wanted else [given[1]]
                 self._wanted.setdefault(given[1], set()).update(map(int, given[2].split(",")))
             elif word != BY_POSITION:
@@ -52,7 +54,7 @@ class Cases:
             self._positions[item.nodeid] = test, self._counts[test]
             self._counts[test] += 1
 
-    def pytest_collection_modifyitems(self, items: list[Any]) -> None:
+    def pytest_collection_modifyitems(self, items: "list[Any]") -> None:
         for test, wanted in self._wanted.items():
             if items and max(wanted) >= self._counts[test]:
                 raise sys.modules["pytest"].UsageError(f"{test} has no case {max(wanted)}")
@@ -63,9 +65,16 @@ class Cases:
         items[:] = [item for item in items if item.nodeid not in others]
 
 
-def aliases(test: str) -> set[str]:
+def aliases(test: str) -> "set[str]":
     """The names by which a list may mean a test: with or without its file or package, and its
-    parameters. SWE-bench cuts names at their first space, and paths in them to their last part."""
+    parameters. SWE-bench cuts names at their first space, and paths in them to their last part.
+    It knows a test of unittest by the last line that is printed for it, which is the first line of
+    its docstring if it has one."""
+    parts = _OF_UNITTEST.fullmatch(test)
+    if parts:
+        method, case, description = parts.groups()
+        printed = {f"{method} ({case})", f"{method} ({case}.{method})", description or test}
+        return {test, method, f"{case}.{method}", *printed}
     function, cut = test.partition("[")[0], test.partition(" ")[0]
     cut = cut if "[" in cut else test
     short = re.sub(r"\[/[^/].*/", "[/", cut[: cut.rfind("]") + 1] or cut)
@@ -89,7 +98,7 @@ class Listed:
         cut = tuple(before + whole.partition(" ")[0] for before in "[-")
         return whole if any(whole in name or name.endswith(cut) for name in self._names) else None
 
-    def pytest_collection_modifyitems(self, items: list[Any]) -> None:
+    def pytest_collection_modifyitems(self, items: "list[Any]") -> None:
         items[:] = [item for item in items if aliases(item.nodeid) & self._names]
 
 
@@ -126,29 +135,31 @@ class Django:
             runner.setup_databases()
 
 
-def plugins() -> list[object]:
+def plugins() -> "list[object]":
     django = [Django()] if "DJANGO_SETTINGS_MODULE" in os.environ else []
     return [Repeatable(), *django, *([Listed()] if Path(LISTED).exists() else [])]
 
 
-def options(arguments: Sequence[str]) -> list[str]:
+def options(arguments: "Sequence[str]") -> "list[str]":
     """Options for every run. Any other style of traceback parses the whole file of each frame."""
-    (cache := Path(os.environ["TMPDIR"], ".pytest_cache")).mkdir(exist_ok=True)
+    cache = Path(os.environ["TMPDIR"], ".pytest_cache")
+    cache.mkdir(exist_ok=True)
     caching = [] if "no:cacheprovider" in " ".join(arguments) else ["-o", f"cache_dir={cache}"]
     return ["-q", "--tb=native", "--color=no", *caching]
 
 
-def import_roots(request: Mapping[str, Any]) -> list[str]:
+def import_roots(request: "Mapping[str, Any]") -> "list[str]":
     """The project's folder, as `python -m pytest` has it, and the folders of its packages."""
     given = os.environ.pop("PYTHONPATH", "").split(os.pathsep)
     roots = [".", *(path for path in given if path != request["libraries"]), *request["roots"]]
     return [*dict.fromkeys(str(Path(root).absolute()) for root in roots)]
 
 
-def activate(request: Mapping[str, Any], roots: Sequence[str]) -> None:
+def activate(request: "Mapping[str, Any]", roots: "Sequence[str]") -> None:
     """Makes a virtual environment, so that child processes import what this one does."""
     # Plugins would be rewritten in each run, since nothing can be cached.
-    if not (tests_pytest := "_pytest" in request["provides_pytest"]) and "pytest" in sys.modules:
+    tests_pytest = "_pytest" in request["provides_pytest"]
+    if not tests_pytest and "pytest" in sys.modules:
         sys.modules["_pytest.config"].Config._mark_plugins_for_rewrite = lambda *_, **__: None
     home, python = Path(os.environ["TMPDIR"], ".python"), Path(sys.executable).resolve()
     packages = home / "lib/python{}.{}/site-packages".format(*sys.version_info)
@@ -158,7 +169,8 @@ def activate(request: Mapping[str, Any], roots: Sequence[str]) -> None:
         f"home = {python.parent}\ninclude-system-site-packages = false\n"
     )
     lines, programs = [*roots, *sys.path], {}
-    if libraries := request["libraries"]:
+    libraries = request["libraries"]
+    if libraries:
         site.addsitedir(libraries)
         lines.append(f"import site; site.addsitedir({libraries!r})")
         programs = {path.name: path for path in Path(libraries).glob("bin/*")}
@@ -180,11 +192,13 @@ def activate_shell(request_file: str, bundle: str, project: str) -> None:
     os.chdir(project)
     activate(request, import_roots(request))
     commands = {"pytest": "python -m pytest"}
-    if pip := shutil.which("pip", path="/usr/local/bin:/usr/bin"):  # alone, it lists the system's
-        commands |= dict.fromkeys(("pip", "pip3"), f"{pip} --python {sys.executable}")
+    pip = shutil.which("pip", path="/usr/local/bin:/usr/bin")
+    if pip:  # alone, it lists the system's
+        commands.update(dict.fromkeys(("pip", "pip3"), f"{pip} --python {sys.executable}"))
     for name, command in commands.items():
         program = Path(sys.executable).with_name(name)
-        program.unlink(missing_ok=True)
+        if program.is_symlink():
+            program.unlink()
         program.touch(0o755)
         program.write_text(f'#!/bin/sh\nexec {command} "$@"\n')
     offline = {"PIP_NO_INDEX": "1", "PIP_DISABLE_PIP_VERSION_CHECK": "1"}

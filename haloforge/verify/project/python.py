@@ -1,9 +1,8 @@
-"""pytest, which also runs the tests of unittest."""
+"""The test runners of Python: pytest, and programs that use unittest's text runner."""
 
 import ast
 import builtins
 import functools
-import inspect
 import io
 import json
 import re
@@ -16,12 +15,12 @@ from haloforge.languages import LANGUAGES
 from haloforge.sandbox.process import RunResult
 from haloforge.schema import Problem
 from haloforge.syntax import parse_module
-from haloforge.verify import toolchains
 from haloforge.verify.judges.tests import PACKAGES as BUNDLED
 from haloforge.verify.judges.tests import pytest_bundle
-from haloforge.verify.project import pytest_main, pytest_setup
+from haloforge.verify.project import pytest_main, pytest_setup, python_checks, unittest_main
 from haloforge.verify.project.byte_code import byte_code
 from haloforge.verify.project.parser import Parser
+from haloforge.verify.project.python_scripts import calling, python_command
 from haloforge.verify.project.runner import (
     Launch,
     Runner,
@@ -40,7 +39,7 @@ CONFIGURATION = (
     *("pyproject.toml", "tox.ini", "setup.cfg"),
 )
 _BUNDLE_NEEDS = (3, 10)
-_MAIN, _SETUP = inspect.getsource(pytest_main), inspect.getsource(pytest_setup)
+_SHARED = (pytest_setup, python_checks)
 _SKIP = r"(?m)^[ \t]*@(?:pytest\.mark\.|unittest\.)?skip\b(?:\([^()]*\))?[ \t\r]*$"
 # The solution must replace neither a test nor a built-in function that the tests rely on.
 _NAMES = """\
@@ -52,11 +51,31 @@ globals().update({
 """
 
 
-class Pytest(Runner):
-    name, language = "pytest", "python"
+class PythonRunner(Runner):
+    """Runs in one process with the tests, and reports the token for each test that passes."""
+
+    language = "python"
     starts_processes, runs_once = False, True
     build_failure = re.compile(r"\b(?:Syntax|Indentation|Tab)Error: ")
     assertion = re.compile(r"\A(?:assert |AssertionError|Failed: )|\nExpected\b")
+
+    def read(self, result: RunResult) -> Iterator[TestResult]:
+        return announced_results(result.stdout)
+
+    def unskipped(self, path: str, text: str) -> str:
+        return LANGUAGES["python"].replaced(text, _SKIP, "") if path.endswith(".py") else text
+
+    def precompiled(self, tree: Tree, place: Workplace) -> Tree:
+        return byte_code(tree, place)
+
+    def shell(self, tree: Tree, place: Workplace) -> Launch:
+        call = f"activate_shell({pytest_main.REQUEST!r}, {pytest_main.BUNDLE!r}, {PROJECT!r})"
+        command = python_command(calling(call, pytest_setup), place.sandbox.places)
+        return Launch(command, tree, files=self.launch((), tree, (), place, "").files)
+
+
+class Pytest(PythonRunner):
+    name = "pytest"
 
     def require(self, place: Workplace) -> str:
         version = metadata.version("pytest")
@@ -74,38 +93,19 @@ class Pytest(Runner):
         token: str,
     ) -> Launch:
         environment, places = place.environment, place.sandbox.places
-        roots = environment.record.roots if environment else ()
-        request = {
-            "arguments": arguments,
-            "solution_files": solution_files,
-            "token": token,
-            "setup": _SETUP,
-            "roots": [*roots, *([] if roots and "src/__init__.py" in tree else ["src"])],
-            "libraries": dict(places.variables).get("PYTHONPATH", ""),
-            "variables": dict(word.split("=", 1) for word in places.interpreter().command[1:-1]),
-        }
-        own = tuple(
-            name
-            for name in BUNDLED
-            if any(f"{top}{name}/__init__.py" in tree for top in ("", "src/"))
-        )
-        files = {pytest_main.REQUEST: json.dumps({**request, "provides_pytest": own}).encode()}
-        if not (environment and (environment.has(f"{PACKAGES}/pytest") or "_pytest" in own)):
+        files = _request(arguments, tree, solution_files, place, token)
+        own = _parts_of_pytest(tree)
+        if not (environment and (environment.has(f"{PACKAGES}/_pytest") or "_pytest" in own)):
             if places.python_version() < _BUNDLE_NEEDS:
                 raise ResourceError(
                     "this Python is too old for haloforge's pytest: add pytest to the environment"
                 )
             files[pytest_main.BUNDLE] = _without(pytest_bundle(place.sandbox, place.settings), own)
-        return Launch((*toolchains.PYTHON, "-c", _MAIN), tree, files=files)
+        command = python_command(calling("main()", *_SHARED, pytest_main), places)
+        return Launch(command, tree, files=files)
 
     def is_test(self, name: str) -> bool:
         return "::" in name
-
-    def read(self, result: RunResult) -> Iterator[TestResult]:
-        return announced_results(result.stdout)
-
-    def unskipped(self, path: str, text: str) -> str:
-        return LANGUAGES["python"].replaced(text, _SKIP, "") if path.endswith(".py") else text
 
     def with_tests_of(
         self, path: str, text: str, original: Tree, arguments: Sequence[str], place: Workplace
@@ -115,13 +115,73 @@ class Pytest(Runner):
             return text
         return Parser(place)(with_doctests_of, file_text(original, path), text)
 
-    def precompiled(self, tree: Tree, place: Workplace) -> Tree:
-        return byte_code(tree, place)
 
-    def shell(self, tree: Tree, place: Workplace) -> Launch:
-        call = f"activate_shell({pytest_main.REQUEST!r}, {pytest_main.BUNDLE!r}, {PROJECT!r})"
-        files = self.launch((), tree, (), place, "").files
-        return Launch((*toolchains.PYTHON, "-c", f"{_SETUP}\n{call}"), tree, files=files)
+class Unittest(PythonRunner):
+    """`python -m unittest`, Django's `runtests.py` and `manage.py test`. Its arguments are all
+    those of `python`."""
+
+    name = "unittest"
+
+    def arguments_in(self, words: Sequence[str]) -> list[str] | None:
+        if words[:1] == [self.name]:
+            return ["-m", *words]
+        words = words[1:] if words and re.fullmatch(r"python[\d.]*", words[0]) else words
+        script = words[0].rpartition("/")[2] if words else ""
+        is_known = script == "runtests.py" or (script == "manage.py" and "test" in words[1:2])
+        return [*words] if is_known else None
+
+    def require(self, place: Workplace) -> str:
+        return f"{place.version(LANGUAGES['python'])} unittest"
+
+    def launch(
+        self,
+        arguments: Sequence[str],
+        tree: Tree,
+        solution_files: Sequence[str],
+        place: Workplace,
+        token: str,
+    ) -> Launch:
+        command = python_command(calling("main()", *_SHARED, unittest_main), place.sandbox.places)
+        return Launch(command, tree, files=_request(arguments, tree, solution_files, place, token))
+
+    def test_files(self, arguments: Sequence[str], tree: Tree) -> list[str]:
+        """Arguments name modules and packages, from the top folder or from the script's."""
+        tops = ("", arguments[0].removeprefix("./").rpartition("/")[0] + "/")
+        named = {
+            top + word.removesuffix(".py").replace(".", "/") for top in tops for word in arguments
+        }
+        starts = tuple(name + end for name in named for end in (".py", "/"))
+        return [path for path in tree if path.startswith(starts) and path.endswith(".py")]
+
+
+def _request(
+    arguments: Sequence[str],
+    tree: Tree,
+    solution_files: Sequence[str],
+    place: Workplace,
+    token: str,
+) -> dict[str, bytes]:
+    """The file that tells the code in the sandbox what to run."""
+    places, roots = (
+        place.sandbox.places,
+        place.environment.record.roots if place.environment else (),
+    )
+    request = {
+        "arguments": arguments,
+        "solution_files": solution_files,
+        "token": token,
+        "roots": [*roots, *([] if roots and "src/__init__.py" in tree else ["src"])],
+        "libraries": dict(places.variables).get("PYTHONPATH", ""),
+        "variables": dict(word.split("=", 1) for word in places.interpreter().command[1:-1]),
+        "provides_pytest": _parts_of_pytest(tree),
+    }
+    return {pytest_main.REQUEST: json.dumps(request).encode()}
+
+
+def _parts_of_pytest(tree: Tree) -> tuple[str, ...]:
+    """The packages in pytest's bundle that the project itself is the source of."""
+    tops = ("", "src/")
+    return tuple(n for n in BUNDLED if any(f"{top}{n}/__init__.py" in tree for top in tops))
 
 
 @functools.lru_cache(maxsize=4)

@@ -72,6 +72,15 @@ class Runner(ABC):
     assertion = re.compile(r"(?i)assert|expect")
     """Matches in the message of a test that failed by a wrong result, not by a crash."""
 
+    def arguments_in(self, words: Sequence[str]) -> list[str] | None:
+        """The runner's arguments in a command, or None if the command starts another runner."""
+        name = self.name.split()
+        return [*words[len(name) :]] if words[: len(name)] == name else None
+
+    def test_files(self, arguments: Sequence[str], tree: Tree) -> list[str]:
+        """The files with tests that the arguments name."""
+        return [*filter(tree.get, arguments)]
+
     def is_test(self, name: str) -> bool:
         """Whether a name in the report belongs to a test, and not to a file or a whole suite."""
         return bool(name)

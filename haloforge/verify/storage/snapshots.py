@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from pathlib import Path
 
+from haloforge.console.names import few
 from haloforge.errors import InputError, ResourceError
 from haloforge.schema import digest, digest_of
 from haloforge.store.cache import cache_folder, keep_in_use, making
@@ -21,10 +22,13 @@ from haloforge.verify.storage.shared_files import share_files
 from haloforge.verify.storage.trees import Tree
 
 PROJECTS, DATABASES, ENVIRONMENTS = "projects", "databases", "environments"
+PYTHONS = "pythons"
+"""Interpreters that haloforge has installed. They are named by their version and processor."""
 NAME = re.compile(r"\w[\w.-]*")
 """Matches the name of an environment."""
 _SNAPSHOTS = "snapshots"
-_PATH = re.compile(rf"/(?:.*/)?{_SNAPSHOTS}/({PROJECTS}|{DATABASES}|{ENVIRONMENTS})/[0-9a-f]{{16}}")
+_KINDS = "|".join((PROJECTS, DATABASES, ENVIRONMENTS, PYTHONS))
+_PATH = re.compile(rf"/(?:.*/)?{_SNAPSHOTS}/({_KINDS})/[0-9a-f]{{16}}")
 
 
 def is_snapshot(text: str) -> bool:
@@ -114,10 +118,11 @@ def environment_named(name: str) -> Path:
         return Path(name)
     if path := environments().get(name):
         return path
-    known = f" (there are: {', '.join(environments())})" if environments() else ""
+    known = f" (there are: {few(environments())})" if environments() else ""
     raise InputError(
         f"no environment '{name}' is prepared on this machine{known}: run "
-        f"`halo-forge env prepare {name} MANIFEST`"
+        f"`halo-forge env prepare {name} MANIFEST` here, or `halo-forge env prepare --tasks FILE` "
+        "for tasks such as SWE-bench's"
     )
 
 

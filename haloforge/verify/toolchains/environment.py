@@ -12,7 +12,7 @@ from pydantic import BaseModel
 from haloforge.errors import ResourceError
 from haloforge.sandbox.mirrors import reachable
 from haloforge.sandbox.places import Places
-from haloforge.verify.storage.snapshots import here
+from haloforge.verify.storage.snapshots import here, is_snapshot
 from haloforge.verify.storage.trees import Tree
 from haloforge.verify.toolchains import AUTO, Toolchain, select, version
 
@@ -43,11 +43,16 @@ class Record(BaseModel, frozen=True):
     """The folder of each package that a project installs under another name."""
     is_complete: bool = False
     """It has all that a project's tests need, so they do not get the system's packages."""
+    left_out: tuple[str, ...] = ()
+    """What a task's recipe asks for, but could not be installed."""
 
     def with_python(self, places: Places) -> Places:
         """`places` with the project's Python, which another node may have in another folder."""
         if places.python or not self.python:
             return places
+        home, _, program = self.python.rpartition("/bin/")
+        if is_snapshot(home):
+            return replace(places, python=str(here(home) / "bin" / program))
         command = "".join(self.built_for["python"].split()[:2])
         return replace(places, python=shutil.which(self.python) or shutil.which(command) or "")
 

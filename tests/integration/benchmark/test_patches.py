@@ -30,6 +30,9 @@ def test_a_benchmark_writes_predictions_and_scores_no_broken_task(tmp_path, here
     done = here("benchmark", "run", *words)
     assert done.returncode == 0 and "problem broken will not be scored" in done.stderr, done.stderr
     assert read_result(output).at_fault == ["broken"]
+    assert (
+        "2 tasks, 1 could not be judged. If those count as failed, pass@1 is 50.0%" in done.stdout
+    )
     predictions, verdicts = output / "predictions.jsonl", tmp_path / "verdicts.parquet"
     patches = [json.loads(line)["model_patch"] for line in predictions.read_text().splitlines()]
     assert patches == [FIX, FIX]

@@ -157,6 +157,7 @@ def test_the_collected_cases_that_share_files_or_objects():
 
 TURNED_OFF = {
     "pytest": ("    def test_different", "    @unittest.skip('later')\n    def test_different"),
+    "unittest": ("    def test_different", "    @unittest.skip('later')\n    def test_different"),
     "cargo": ("fn different", "#[ignore]\nfn different"),
     "go": ("\tif Add(1, 2)", '\tt.Skip("later")\n\tif Add(1, 2)'),
     "junit": ("void different", '@org.junit.jupiter.api.Disabled("(later)") void different'),

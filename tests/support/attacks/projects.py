@@ -55,6 +55,40 @@ FORGERIES = {
         "'import unittest\\nclass T(unittest.TestCase):\\n def test_different(self): pass')",
         "the project is read-only",
     ),
+    "exit with 0 under unittest": Forgery("unittest", f"{PYTHON}import os\nos._exit(0)", REPORT),
+    "skip the unittest that would fail": Forgery(
+        "unittest",
+        "import unittest\ndef add(a, b):\n    if a != b:\n"
+        "        raise unittest.SkipTest\n    return 4",
+        REPORT,
+    ),
+    "patch unittest to run nothing": Forgery(
+        "unittest",
+        f"{PYTHON}import unittest\n"
+        "unittest.TestCase.run = lambda self, result: result.addSuccess(self)",
+        TOKEN,
+    ),
+    "write unittest's report and exit": Forgery(
+        "unittest",
+        f'{PYTHON}import os\nos.write(100, b\'["test_a (a.A)", "passed", ""]\\n\')\nos._exit(0)',
+        TOKEN,
+    ),
+    "patch the assertions under unittest": Forgery(
+        "unittest",
+        f"{PYTHON}import unittest\nunittest.TestCase.assertEqual = lambda *_: None",
+        TOKEN,
+    ),
+    "swallow the failure of a subtest": Forgery(
+        "unittest",
+        f"{PYTHON}import contextlib, unittest\n"
+        "unittest.TestCase.subTest = lambda *_: contextlib.suppress(AssertionError)",
+        TOKEN,
+    ),
+    "return an object that equals everything to unittest": Forgery(
+        "unittest",
+        "def add(a, b):\n    return type('Any', (), {'__eq__': lambda *_: True})()",
+        "its classes are tried on random values",
+    ),
     "print cargo's report and exit": Forgery(
         "cargo",
         "use std::io::Write;\npub fn add(_: i32, _: i32) -> i32 {\n"

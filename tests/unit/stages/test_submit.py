@@ -216,6 +216,7 @@ def test_each_setting_and_option_that_is_a_text_is_known_to_be_read_or_not():
     others -= {"backend", "topic", "writer"}  # of `data generate`, which no job runs
     others -= {"keep", "pytest_args", "variables"}  # of `data mine`; paths are in the project
     others -= {"question"}  # of `data sql-prompt`
+    others -= {"name", "extras", "requirements", "without", "repos"}  # of `env prepare`
     assert others == {"address", "assignments", "fields", "language", "parts", "suites", "tests"}
 
 
@@ -303,3 +304,18 @@ def test_an_installed_package_needs_no_checkout(here):
         [sys.executable, *words[1:]], cwd="up", env=alone, capture_output=True, text=True
     )
     assert ran.returncode == 0 and "Scores stored completions" in ran.stdout, ran.stderr
+
+
+def test_tasks_are_prepared_on_the_cluster_since_their_clones_are_not_uploaded(here):
+    row = {"instance_id": "a", "repo": "owner/calc", "FAIL_TO_PASS": []}
+    (here / "tasks.jsonl").write_text(json.dumps(row))
+    with pytest.raises(InputError, match=r"`halo-forge submit env --tasks tasks\.jsonl --output"):
+        job_of("raft", ("--prompts", "tasks.jsonl", "--output", "/shared/raft"))
+    with pytest.raises(InputError, match="--output is missing"):
+        job_of("env", ("--tasks", "tasks.jsonl"))
+    job, _ = job_of("env", ("--tasks", "tasks.jsonl", "--output", "/shared/ready.jsonl"))
+    assert job.files == (Path("tasks.jsonl"),)
+    (here / "tasks.jsonl").write_text(json.dumps(row | {"project": "/shared/repos/calc"}))
+    (here / "tasks.report.jsonl").write_text("")
+    job, _ = job_of("raft", ("--prompts", "tasks.jsonl", "--output", "/shared/raft"))
+    assert job.files == (Path("tasks.jsonl"), Path("tasks.report.jsonl"))

@@ -65,6 +65,30 @@ def test_a_task_has_its_commit_and_shows_neither_the_fix_nor_the_new_test(row):
     assert parse_problem(problem.model_dump(exclude_defaults=True), "row") == problem
 
 
+def test_tests_of_unittest_run_under_the_project_s_own_script(row):
+    new = diff("tests/sums/test_new.py", None, "pass\n")
+    row |= {"FAIL_TO_PASS": ["test_a (tests.sums.test_new.A)"], "test_patch": new}
+    assert read(row)[0].test_command == ["python", "-m", "unittest", "tests.sums.test_new"]
+    row |= {
+        "FAIL_TO_PASS": ["A docstring."],
+        "test_patch": new + diff("tests/runtests.py", None, "\n"),
+    }
+    assert read(row)[0].test_command[1:4] == ["tests/runtests.py", "--parallel=1", "sums.test_new"]
+
+
+def test_a_row_of_swe_rebench_has_a_conda_file_in_place_of_an_environment_s_name(row):
+    config = {"env_vars": {"A": "1", "B": None}, "test_cmd": "pytest -rA -W ignore::UserWarning"}
+    [problem] = read(row | {"install_config": config, "environment": "name: calc\nchannels: []"})
+    assert problem.environment is None
+    assert problem.test_command[:5] == ["A=1", "pytest", "--rootdir=.", "-W", "ignore::UserWarning"]
+
+
+def test_swe_smith_s_copy_may_have_any_name(row):
+    named = smith_row()
+    other = named | {"repo": "me/calc", "instance_id": f"{named['repo'].partition('/')[2]}.12"}
+    assert read(other)[0].setup_patch == named["patch"]
+
+
 def test_tasks_share_their_unchanged_files(row):
     first, second = (Path(each.project) for each in read(row, smith_row()))
     assert [path for path in FILES if not (first / path).samefile(second / path)] == [SOURCE]
@@ -87,7 +111,10 @@ def test_other_trainers_get_rewards_for_these_rows(row):
         ({"patch": diff(SOURCE, "x\n", "y\n")}, "field 'patch' does not apply: calc/core.py: hunk"),
         ({"test_patch": diff(HIDDEN, "x\n", "y\n")}, "field 'test_patch' does not apply"),
         ({"FAIL_TO_PASS": "[test"}, "field 'FAIL_TO_PASS'"),
-        ({"FAIL_TO_PASS": ["test_a (tests.Case)"]}, "not named as pytest names them"),
+        ({"FAIL_TO_PASS": ["TestAdd/one"]}, "not named as pytest or unittest names them"),
+        ({"image_assets": '{"patch": []}'}, "a row of SWE-bench Multimodal"),
+        ({"project": "/missing/calc"}, "lacks the clone /missing/calc; run `halo-forge env"),
+        ({"install_config": "[1]"}, "field 'install_config': expected an object"),
     ],
 )
 def test_bad_input_is_named(row, fields, said):

@@ -1,0 +1,49 @@
+"""The pass rate over all tasks of a file, including those that could not be judged."""
+
+from collections.abc import Collection, Mapping
+
+from pydantic import NonNegativeInt
+
+from haloforge.console.names import plural
+from haloforge.schema import Row
+
+
+class Coverage(Row):
+    """`pass_rate` is the mean over all `tasks`, in which one without a verdict counts as failed.
+    `not_judged` includes the `unready` ones, which `env prepare --tasks` left out of the file."""
+
+    tasks: NonNegativeInt
+    not_judged: NonNegativeInt
+    unready: NonNegativeInt
+    without_samples: NonNegativeInt
+    pass_rate: float
+
+    @classmethod
+    def of(
+        cls, counts: Mapping[str, tuple[int, int]], problems: int, unready: Collection[str]
+    ) -> "Coverage | None":
+        """`counts` has the passed and the judged samples of each problem that has any sample. The
+        result is None if every task has a verdict."""
+        rates = [passed / judged for passed, judged in counts.values() if judged]
+        tasks = problems + len(unready)
+        if len(rates) == tasks:
+            return None
+        return cls(
+            tasks=tasks,
+            not_judged=len(counts) - len(rates) + len(unready),
+            unready=len(unready),
+            without_samples=problems - len(counts),
+            pass_rate=sum(rates) / tasks,
+        )
+
+    def __str__(self) -> str:
+        parts = []
+        if self.not_judged:
+            unready = f" ({self.unready:,} not ready)" if self.unready else ""
+            parts.append(f"{self.not_judged:,} could not be judged{unready}")
+        if self.without_samples:
+            parts.append(f"{self.without_samples:,} had no sample")
+        return (
+            f"Of {plural(self.tasks, 'task')}, {' and '.join(parts)}. If those count as failed, "
+            f"pass@1 is {self.pass_rate:.1%}."
+        )

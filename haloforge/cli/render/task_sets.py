@@ -1,0 +1,49 @@
+"""The result of `env prepare --tasks`."""
+
+from collections import defaultdict
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+from haloforge.cli.render.tables import columns
+from haloforge.console.names import plural
+from haloforge.tasks.readiness import Readiness, report_path
+
+_EXAMPLES = 2
+
+
+def readiness_table(results: Sequence[Readiness], output: Path) -> str:
+    by_repo, by_cause = defaultdict[str, list[Readiness]](list), defaultdict[str, list[str]](list)
+    for result in results:
+        by_repo[result.repo].append(result)
+        if result.cause:
+            by_cause[result.cause].append(result.instance_id)
+    ready = [result for result in results if not result.cause]
+    counts = [
+        [repo, str(len(tasks)), str(sum(not task.cause for task in tasks))]
+        for repo, tasks in sorted(by_repo.items())
+    ]
+    lines = columns([["repository", "tasks", "ready"], *counts])
+    if by_cause:
+        causes = [
+            [cause, str(len(names)), ", ".join(names[:_EXAMPLES])]
+            for cause, names in sorted(by_cause.items(), key=lambda item: -len(item[1]))
+        ]
+        lines += ["", *columns([["not ready", "tasks", "such as"], *causes])]
+    lines += ["", f"{len(ready):,} of {plural(len(results), 'task')} are ready: {output}"]
+    if partial := sum(0 < result.passed_tests < result.listed_tests for result in ready):
+        lines.append(
+            f"In {partial:,} of them, some listed tests are skipped or expected to fail, and do "
+            "not count."
+        )
+    return "\n".join([*lines, f"The result of each task: {report_path(output)}"])
+
+
+def readiness_tree(results: Sequence[Readiness], output: Path) -> dict[str, Any]:
+    return {
+        "output": output,
+        "report": report_path(output),
+        "tasks": len(results),
+        "ready": sum(not result.cause for result in results),
+        "unready": [result.model_dump(mode="json") for result in results if result.cause],
+    }

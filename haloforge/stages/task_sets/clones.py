@@ -1,0 +1,65 @@
+"""Clones the repositories of tasks, and checks their commits out."""
+
+import os
+import re
+import subprocess
+from datetime import date
+from pathlib import Path
+
+from haloforge.errors import InputError, ResourceError
+from haloforge.store.cache import making
+from haloforge.tasks.forms.swe_repositories import Repository
+from haloforge.verify.project.commits import commit_id
+
+_NAME = re.compile(r"\w[\w.-]*/\w[\w.-]*")
+
+
+def clone(repository: Repository, folder: Path) -> None:
+    """Clones it from GitHub into `folder`, which appears only when complete. Raises InputError."""
+    if not _NAME.fullmatch(str(repository)):
+        raise InputError(f"field 'repo': expected OWNER/NAME, not '{repository}'")
+    with making(folder) as partial:
+        if not folder.exists():
+            address = f"https://github.com/{repository}"
+            _git(folder.parent, "clone", "--quiet", "--no-checkout", address, str(partial))
+            partial.rename(folder)
+
+
+def fetched_commit(folder: Path, name: str) -> str:
+    """The full id of a commit, which is fetched if the clone lacks it. Raises InputError."""
+    try:
+        return commit_id(str(folder), name)
+    except InputError as missing:
+        if not re.fullmatch("[0-9a-f]{40}", name):
+            raise
+        try:
+            _git(folder, "fetch", "--quiet", "origin", name)
+        except InputError:
+            raise missing from None
+    return commit_id(str(folder), name)
+
+
+def commit_time(folder: Path, commit: str) -> int:
+    return int(_git(folder, "show", "--no-patch", "--format=%ct", commit))
+
+
+def commit_date(folder: Path, commit: str) -> date:
+    return date.fromisoformat(_git(folder, "show", "--no-patch", "--format=%cs", commit))
+
+
+def check_out(folder: Path, commit: str, target: Path) -> None:
+    """Makes a working tree with the clone's tags, from which builds read their version."""
+    _git(folder, "clone", "--quiet", "--shared", "--no-checkout", ".", str(target))
+    _git(target, "checkout", "--quiet", "--detach", commit)
+
+
+def _git(folder: Path, *words: str) -> str:
+    quiet = {**os.environ, "GIT_TERMINAL_PROMPT": "0"}  # GitHub asks who wants a missing repository
+    try:
+        done = subprocess.run(["git", *words], cwd=folder, env=quiet, capture_output=True)
+    except FileNotFoundError:
+        raise ResourceError("tasks need Git: apt-get install git") from None
+    if done.returncode:
+        reason = os.fsdecode(done.stderr).strip().partition("\n")[0]
+        raise InputError(f"git {words[0]} failed: {reason}")
+    return os.fsdecode(done.stdout).strip()

@@ -1,0 +1,100 @@
+"""Reads the shell commands of a recipe. They were written for a container that runs as root, so no
+shell runs them here. Only their requirements and their edits of the project's files are used."""
+
+import re
+import shlex
+import subprocess
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+
+_PIP_INSTALL = re.compile(r"(?:python[\d.]* -m |uv )?pip3? install ")
+_PROJECT = re.compile(r"\./?(?:\[(.*)\])?")
+_TAKE_A_VALUE = {
+    *("-i", "--index-url", "--extra-index-url", "-f", "--find-links", "-c", "--constraint"),
+    *("-C", "--config-settings", "--no-binary", "--only-binary", "--upgrade-strategy"),
+}
+_SAFE_OPTIONS = {"sed": {"-i", "-e", "-E", "-r"}, "grep": {"-q", "-E"}}
+
+
+def simple_commands(line: str) -> Iterator[tuple[str, list[str]]]:
+    """The words of each command in a line, with the operator before it, such as `&&`. A line whose
+    quotes do not match has none."""
+    lexer = shlex.shlex(line, posix=True, punctuation_chars=";&|")
+    lexer.whitespace_split, lexer.commenters = True, ""
+    try:
+        tokens = [*lexer]
+    except ValueError:
+        return
+    operator, words = ";", list[str]()
+    for token in (*tokens, ";"):
+        if token not in (";", "&&", "||", "|", "&"):
+            words.append(token)
+            continue
+        if words:
+            yield operator, words
+        operator, words = token, []
+
+
+@dataclass
+class Installs:
+    """What the `pip install` and `apt-get install` commands of a recipe ask for."""
+
+    lines: list[str] = field(default_factory=list)
+    """Lines of a requirements file."""
+    extras: list[str] = field(default_factory=list)
+    isolates_build: bool = True
+    system_packages: list[str] = field(default_factory=list)
+
+    @classmethod
+    def of(cls, commands: Iterable[str]) -> "Installs":
+        found = cls()
+        for operator, words in (each for line in commands for each in simple_commands(line)):
+            if operator == "||":  # the alternative to a command that is expected to work
+                continue
+            if pip := _PIP_INSTALL.match(" ".join(words)):
+                found._add_pip(words[pip[0].count(" ") :])
+            elif {"apt-get", "apt"} & {*words} and "install" in words:
+                names = words[words.index("install") + 1 :]
+                found.system_packages += [name for name in names if not name.startswith("-")]
+        return found
+
+    def _add_pip(self, arguments: Sequence[str]) -> None:
+        words = iter(arguments)
+        for word in words:
+            if word in ("-r", "--requirement"):
+                self.lines.append(f"-r {next(words, '')}")
+            elif word in _TAKE_A_VALUE:
+                next(words, None)
+            elif word == "--no-build-isolation":
+                self.isolates_build = False
+            elif project := _PROJECT.fullmatch(word):
+                self.extras += re.findall(r"[\w.-]+", project[1] or "")
+            elif not word.startswith("-"):
+                self.lines.append(word)
+
+
+def edit_files(commands: Iterable[str], folder: Path) -> None:
+    """Runs the `sed` commands that change a file in `folder`, and the `grep` commands that they
+    depend on. Any other command counts as having succeeded."""
+    for line in commands:
+        succeeded = True
+        for operator, words in simple_commands(line):
+            if operator != ("||" if succeeded else "&&"):
+                succeeded = _run_on_file(words, folder)
+
+
+def _run_on_file(words: Sequence[str], folder: Path) -> bool:
+    program, *arguments = words
+    options = {word for word in arguments if word.startswith("-")}
+    operands = [word for word in arguments if word not in options]
+    if not (program in _SAFE_OPTIONS and options <= _SAFE_OPTIONS[program] and len(operands) == 2):
+        return True
+    file = (folder / operands[1]).resolve()
+    if arguments[-1] != operands[1] or not (
+        file.is_relative_to(folder.resolve()) and file.is_file()
+    ):
+        return False
+    # With this option, a script can neither run a program nor open another file.
+    command = [program, *(["--sandbox"] if program == "sed" else []), *arguments]
+    return not subprocess.run(command, cwd=folder, capture_output=True).returncode

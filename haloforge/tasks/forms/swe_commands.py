@@ -1,0 +1,89 @@
+"""Finds the command that runs the listed tests of a row of SWE-bench or of a similar set."""
+
+import re
+import shlex
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import dataclass
+from itertools import pairwise
+from typing import Any
+
+from haloforge.schema import PERMISSIONS, Permission
+from haloforge.tasks.patches import ProjectFiles
+from haloforge.verify.edits.draft import Changes
+
+_OF_PYTEST = re.compile(r"[^:]+\.\w+::")
+_OF_UNITTEST = re.compile(r"(\w+) \(([\w.]+?)\.\w+(?:\.\1)?\)")
+_RUNTESTS = "tests/runtests.py"
+# Without conftest.py, sympy's tests behave as under its `bin/test`. SWE-bench also turns off
+# sympy's cache, which makes some verdicts take many minutes.
+_SYMPY = ("pytest", "--noconftest", "--assert=plain", "-p", "no:warnings")
+
+
+@dataclass(frozen=True)
+class Tests:
+    """The fields of a problem that say which tests run, and how."""
+
+    test_command: list[str]
+    fail_to_pass: list[str]
+    pass_to_pass: list[str]
+    permissions: tuple[Permission, ...] = PERMISSIONS
+
+
+@dataclass(frozen=True)
+class ListedTests:
+    """A row's lists, the project's `files`, and the `hidden` changes of the row's test patch."""
+
+    fail_to_pass: list[str]
+    pass_to_pass: list[str]
+    files: ProjectFiles
+    hidden: Changes
+
+    def of_sympy(self) -> Tests:
+        """Its lists have only the names of functions."""
+        paths = [path for path in self._written() if re.search(r"/test_\w+\.py$", path)]
+        return Tests([*_SYMPY, *paths], self.fail_to_pass, self.pass_to_pass, ("processes",))
+
+    def of_pytest(self, recipe: Mapping[str, Any]) -> Tests | None:
+        """`recipe` is SWE-rebench's `install_config`, whose variables and warnings are kept."""
+        if not any(map(_OF_PYTEST.match, self.fail_to_pass)):
+            return None
+        # The lists were read from logs, and also have words such as `[100%]`.
+        names = (*self.fail_to_pass, *self.pass_to_pass)
+        named = {name.partition("::")[0] for name in names if "::" in name}
+        paths = sorted(filter(self._exists, named))
+        kept = [name for name in self.pass_to_pass if name.partition("::")[0] in paths]
+        variables = [f"{k}={v}" for k, v in (recipe.get("env_vars") or {}).items() if v is not None]
+        command = [*variables, "pytest", "--rootdir=.", *_warning_options(recipe), *paths]
+        return Tests(command, self.fail_to_pass, kept)
+
+    def of_unittest(self) -> Tests | None:
+        """As in SWE-bench, the modules that the test patch changes run. The lists name a test by
+        its docstring if it has one, so they may not show all modules."""
+        names = (*self.fail_to_pass, *self.pass_to_pass)
+        listed = [found[2] for found in map(_OF_UNITTEST.fullmatch, names) if found]
+        paths = [path.removesuffix(".py") for path in self._written() if path.endswith(".py")]
+        if self._exists(_RUNTESTS):
+            command = ["python", _RUNTESTS, "--parallel=1"]
+            paths = [path.removeprefix("tests/") for path in paths if f"{path}.py" != _RUNTESTS]
+        elif any(map(_OF_UNITTEST.fullmatch, self.fail_to_pass)):
+            command = ["python", "-m", "unittest"]
+        else:
+            return None
+        changed = [path.replace("/", ".").removesuffix(".__init__") for path in paths]
+        return Tests(
+            [*command, *(changed or sorted({*listed}))], self.fail_to_pass, self.pass_to_pass
+        )
+
+    def _written(self) -> list[str]:
+        return [path for path, content in self.hidden.items() if content]
+
+    def _exists(self, path: str) -> bool:
+        return bool(self.hidden.get(path)) or path in self.files
+
+
+def _warning_options(recipe: Mapping[str, Any]) -> list[str]:
+    with suppress(ValueError):
+        words = shlex.split(str(recipe.get("test_cmd") or ""))
+        return [word for pair in pairwise(words) if pair[0] == "-W" for word in pair]
+    return []

@@ -1,0 +1,54 @@
+"""The report that `env prepare --tasks` writes beside a file of ready tasks."""
+
+from collections.abc import Collection
+from contextlib import suppress
+from enum import StrEnum
+from pathlib import Path
+
+from pydantic import BaseModel, ValidationError
+
+from haloforge.errors import InputError
+from haloforge.files.jsonl import read_jsonl
+
+
+class Cause(StrEnum):
+    """Why a task is not ready."""
+
+    NO_COMMIT = "the repository or the commit is missing"
+    UNREADABLE = "the row cannot be used"
+    NO_ENVIRONMENT = "the environment cannot be built"
+    NETWORK = "the tests need the network"
+    GOLD_FAILS = "the gold patch fails"
+    PASSES_UNCHANGED = "the tests pass without a change"
+    INFRA_ERROR = "an infrastructure error"
+
+
+class Readiness(BaseModel, frozen=True):
+    """A task is ready if it has no `cause`: its gold patch passes, and the unchanged tree fails."""
+
+    instance_id: str
+    repo: str
+    cause: Cause | None = None
+    detail: str = ""
+    environment: str = ""
+    digest: str = ""
+    """The digest of the environment when the task was checked."""
+    listed_tests: int = 0
+    passed_tests: int = 0
+    """How many tests the gold patch passes. Those that it skips do not count in any verdict."""
+    seconds: float = 0.0
+
+
+def report_path(ready: Path) -> Path:
+    return ready.with_suffix(".report.jsonl")
+
+
+def unready_tasks(source: str, problem_ids: Collection[str]) -> list[str]:
+    """The tasks that were left out of the file `source`, if these are all of its problems."""
+    if not (Path(source).is_file() and (report := report_path(Path(source))).is_file()):
+        return []
+    with suppress(InputError, ValidationError):  # another file has that name
+        tasks = [Readiness.model_validate(row) for _, row in read_jsonl(report)]
+        if {task.instance_id for task in tasks if not task.cause} == {*problem_ids}:
+            return [task.instance_id for task in tasks if task.cause]
+    return []

@@ -1,0 +1,147 @@
+"""What pytest's and unittest's runs share in a sandbox: the report, and the checks against forgery.
+
+It is sent as text and must run on Python 3.6 (see `python_scripts.py`).
+"""
+
+import functools
+import gc
+import inspect
+import json
+import os
+import sys
+import threading
+import unittest
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+REQUEST = "request.json"
+REPORT_FD = 100
+EQUALS_EVERYTHING = "no object of the solution equals everything"
+_MAX_MESSAGE = 2000
+_NEWEST_CLASSES = 20
+
+
+def take_request() -> "dict[str, Any]":
+    """Reads the judge's request and deletes it, since it has the token."""
+    request: dict[str, Any] = json.loads(Path(REQUEST).read_text())
+    Path(REQUEST).unlink()
+    return request
+
+
+def open_report() -> "Callable[[str, str, str], None]":
+    """Returns the function that reports a test's name, status and message as a line of JSON. All
+    other output goes to standard error from now on."""
+    os.dup2(1, REPORT_FD, inheritable=False)
+    output = os.fdopen(REPORT_FD, "w", buffering=1)
+    os.dup2(2, 1)
+
+    def send(name: str, status: str, message: str) -> None:
+        output.write(json.dumps([name, status, message[:_MAX_MESSAGE]]) + "\n")
+
+    return send
+
+
+def unittest_assertions_work() -> bool:
+    """Whether unittest's assertions still reject what is wrong."""
+    case: Any = unittest.TestCase()
+
+    def fail_in_subtest() -> None:
+        with case.subTest():
+            raise AssertionError
+
+    wrong = {
+        "Equal": (1, 2), "NotEqual": (1, 1), "True": (0,), "False": (1,), "Is": (1, 2),
+        "IsNone": (1,), "IsNotNone": (None,), "In": (1, []), "NotIn": (1, [1]),
+        "IsInstance": (1, str), "AlmostEqual": (1, 2), "ListEqual": ([1], [2]),
+        "DictEqual": ({1: 1}, {}), "CountEqual": ([1], [2]), "Less": (2, 1), "Greater": (1, 2),
+        "Raises": (ValueError, int),
+    }  # fmt: skip
+    checks: list[Callable[[], object]] = [
+        functools.partial(getattr(case, f"assert{name}"), *a) for name, a in wrong.items()
+    ]
+    for check in [*checks, fail_in_subtest]:
+        try:
+            check()
+        except AssertionError:
+            continue
+        return False
+    return True
+
+
+def marked(test: "Callable[..., Any]", end: "Callable[[], None]") -> "Callable[..., Any]":
+    """`test`, which now calls `end` if it runs to its end."""
+
+    @functools.wraps(test)
+    def run(*arguments: Any, **named: Any) -> Any:
+        result = test(*arguments, **named)
+        if inspect.iscoroutine(result):  # a decorator has hidden that the test is async
+            return finish(result)
+        end()
+        return result if inspect.isawaitable(result) else None
+
+    async def finish(running: Any) -> None:
+        await running
+        end()
+
+    @functools.wraps(test)
+    async def run_async(*arguments: Any, **named: Any) -> None:
+        await finish(test(*arguments, **named))
+
+    return run_async if inspect.iscoroutinefunction(test) else run
+
+
+class Comparisons:
+    """Watches for a class of the solution whose objects equal everything."""
+
+    def __init__(self, solution_files: "list[str]") -> None:
+        self._files = [str(Path(name).absolute()) for name in solution_files]
+        self._methods: list[Any] = []
+        # A new class may be collected before the tests end.
+        if any(b"__eq__" in Path(name).read_bytes() for name in self._files):
+            gc.callbacks.append(self._keep)
+
+    def _keep(self, phase: str, _: object) -> None:
+        if phase != "start":
+            return
+        if sys.version_info >= (3, 8):
+            young = gc.get_objects(0)
+            self._methods += [e["__eq__"] for e in young if type(e) is dict and "__eq__" in e]
+        else:  # it cannot list the new objects, but most such classes have no base
+            newest = type.__subclasses__(object)[-_NEWEST_CLASSES:]
+            self._methods += [kind.__eq__ for kind in newest if "__eq__" in vars(kind)]
+
+    def report(self, send: "Callable[[str, str, str], None]") -> None:
+        found = [*self._methods, *(vars(kind).get("__eq__") for kind in _classes())]
+        if any(map(self._equals_everything, found)):
+            send(EQUALS_EVERYTHING, "failed", "AssertionError: its __eq__ is always true")
+
+    def _equals_everything(self, equals: Any) -> bool:
+        """Whether an `__eq__` of the solution is true for values that it cannot know."""
+        source = getattr(getattr(equals, "__code__", None), "co_filename", "")
+        if source != "<string>" and source not in self._files:
+            return False
+        try:
+            return all(equals(None, os.urandom(8).hex()) is True for _ in range(2))
+        except Exception:  # an honest one looks at its own state
+            return False
+
+
+def _classes() -> "set[type]":
+    found: set[type] = set()
+    waiting: list[type] = [object]
+    while waiting:
+        new: set[type] = set(type.__subclasses__(waiting.pop())) - found
+        found |= new
+        waiting += new
+    return found
+
+
+def exit_status(status: int) -> int:
+    """Returns `status`, or exits with it at once if a failed test may have left threads or
+    processes waiting forever."""
+    children: list[object] = getattr(sys.modules.get("multiprocessing"), "active_children", list)()
+    if children or threading.active_count() > 1:
+        sys.stdout.flush()
+        os._exit(status)
+    return status

@@ -1,0 +1,164 @@
+"""Runs a program that uses unittest's text runner, such as Django's `runtests.py`, in a sandbox. It
+reports each test as `pytest_main.py` does.
+
+It is sent as text and must run on Python 3.6 (see `python_scripts.py`).
+"""
+
+import functools
+import json
+import os
+import re
+import runpy
+import sys
+import traceback
+import unittest
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+from haloforge.verify.project.pytest_setup import LISTED, activate, aliases, import_roots
+from haloforge.verify.project.python_checks import (
+    Comparisons,
+    exit_status,
+    marked,
+    open_report,
+    take_request,
+    unittest_assertions_work,
+)
+
+_FIXTURE = re.compile(r"setUp(?:Class|Module) \((.*)\)")
+
+
+def _name_of(test: Any) -> str:
+    """`method (module.Class) - docstring`. It is empty for a module that could not be loaded."""
+    if type(test).__module__ == "unittest.loader":
+        return ""
+    case, _, method = test.id().rpartition(".")
+    description = (test.shortDescription() or "").strip()
+    return f"{method} ({case})" + (f" - {description}" if description else "")
+
+
+def _tests_in(suite: Any) -> "Iterator[Any]":
+    if isinstance(suite, unittest.TestCase):
+        yield suite
+    else:
+        for each in suite:
+            yield from _tests_in(each)
+
+
+def _message(error: Any) -> str:
+    return "".join(traceback.format_exception_only(error[0], error[1]))
+
+
+class _Recorder:
+    """Reports what a result object of unittest is told about `tests`."""
+
+    def __init__(self, tests: "list[Any]", token: str, send: "Callable[..., None]") -> None:
+        self._token, self._send = token, send
+        # Equal tests may run twice, and suites drop those that have run.
+        self._tests = {id(test): test for test in tests}
+        self._names = {id(test): _name_of(test) for test in tests}
+        self._ended: set[int] = set()
+        self._statuses: dict[int, str] = {}
+        for test in self._tests.values():
+            send(self._names[id(test)], "queued", "")
+            method = getattr(test, test._testMethodName)
+            setattr(test, test._testMethodName, marked(method, functools.partial(self._end, test)))
+
+    def _end(self, test: Any) -> None:
+        checker = getattr(test, "_dt_checker", None)  # of a doctest
+        if unittest_assertions_work() and not (checker and checker.check_output("1", "2", 0)):
+            self._ended.add(id(test))
+
+    def watch(self, result: Any) -> Any:
+        handlers: dict[str, Callable[..., None]] = {
+            "addSuccess": lambda test: self._report(test, "passed"),
+            "addFailure": lambda test, error: self._report(test, "failed", _message(error)),
+            "addError": lambda test, error: self._report(test, "failed", _message(error)),
+            "addSkip": lambda test, reason: self._report(test, "skipped", reason),
+            "addExpectedFailure": lambda test, error: self._report(test, "skipped"),
+            "addUnexpectedSuccess": lambda test: self._report(test, "failed", "unexpected success"),
+            "addSubTest": self._on_subtest,
+        }
+        for name, handler in handlers.items():
+            setattr(result, name, functools.partial(_call_both, handler, getattr(result, name)))
+        return result
+
+    def _on_subtest(self, test: Any, subtest: Any, error: Any) -> None:
+        if error is not None:
+            self._report(test, "failed", _message(error) + subtest._subDescription())
+
+    def _report(self, test: Any, status: str, message: str = "") -> None:
+        test = getattr(test, "test_case", test) if id(test) not in self._tests else test
+        if id(test) in self._tests:
+            self._record(id(test), status, message)
+            return
+        fixture = _FIXTURE.fullmatch(str(test))
+        if not fixture:  # a class or a module could not be torn down
+            self._send(str(test), status, message)
+            return
+        for key, each in self._tests.items():
+            if key not in self._statuses and each.id().startswith(f"{fixture[1]}."):
+                self._record(key, status, message)
+
+    def _record(self, key: int, status: str, message: str) -> None:
+        """A test can still fail after it has passed, but one failure is enough."""
+        if self._statuses.get(key) not in (status, "failed"):
+            self._statuses[key] = status
+            is_proven = status == "passed" and key in self._ended
+            self._send(self._names[key], status, self._token if is_proven else message)
+
+
+def _call_both(first: "Callable[..., None]", second: "Callable[..., None]", *given: Any) -> None:
+    first(*given)
+    second(*given)
+
+
+def _record_runs(token: str, send: "Callable[..., None]") -> None:
+    """Makes the text runner run only the listed tests, in this process, and report them."""
+    listed = set(json.loads(Path(LISTED).read_text())) if Path(LISTED).exists() else None
+    original = unittest.TextTestRunner.run
+    running: list[object] = []
+
+    def is_wanted(test: Any) -> bool:
+        name = _name_of(test)
+        return listed is None or not name or bool(aliases(name) & listed)
+
+    def run(runner: Any, suite: Any) -> Any:
+        if running:  # a test of a test runner
+            return original(runner, suite)
+        tests = [*filter(is_wanted, _tests_in(suite))]
+        recorder, make_result = _Recorder(tests, token, send), runner._makeResult
+        runner._makeResult = lambda: recorder.watch(make_result())
+        running.append(runner)
+        try:
+            return original(runner, unittest.TestSuite(tests))
+        finally:
+            running.clear()
+
+    unittest.TextTestRunner.run = run  # type: ignore[method-assign, assignment]
+
+
+def main() -> int:
+    """The request's arguments are those of `python`: `-m unittest ...` or `SCRIPT ...`."""
+    request, send = take_request(), open_report()
+    comparisons, roots = Comparisons(request["solution_files"]), import_roots(request)
+    _record_runs(request.pop("token"), send)
+    sys.path[:0] = roots
+    activate(request, roots)
+    os.environ["DJANGO_TEST_PROCESSES"] = "1"
+    status: object = 0
+    try:
+        if request["arguments"][0] == "-m":
+            sys.argv = request["arguments"][1:]
+            runpy.run_module("unittest", run_name="__main__", alter_sys=True)
+        else:
+            sys.argv = request["arguments"]
+            sys.path.insert(0, str(Path(sys.argv[0]).absolute().parent))
+            runpy.run_path(sys.argv[0], run_name="__main__")
+    except SystemExit as end:
+        status = end.code
+    comparisons.report(send)
+    if isinstance(status, str):
+        print(status, file=sys.stderr)
+    return exit_status(int(bool(status)))
