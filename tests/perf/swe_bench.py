@@ -1,11 +1,13 @@
 """Compares judge `patch` with published verdicts, and its time with that of tests on the host.
 
 python -m tests.perf.swe_bench verdicts TASKS PUBLISHED FOLDER PREDICTIONS...
+python -m tests.perf.swe_bench submission READY SUBMISSION FOLDER
 python -m tests.perf.swe_bench time TASKS [EVERY]
 
 PUBLISHED has rows with `instance_id`, `model_name_or_path` and `resolved`. The first command keeps
-its verdicts in FOLDER, and resumes. The second times the gold patch of each EVERY-th task. It runs
-the same tests without a sandbox too, in a checkout that has its byte code already.
+its verdicts in FOLDER, and resumes. The second does the same for the tasks in READY and a folder
+with `trajs/preds.json` and `logs/ID/report.json`. The third times the gold patch of each EVERY-th
+task. It runs the same tests without a sandbox too, in a checkout that has its byte code already.
 """
 
 import json
@@ -51,6 +53,17 @@ def verdicts(tasks, published, folder, *files):
         if not agreeing[-1]:
             print(*key_of(row), verdict["outcome"], repr(verdict["diagnostics"][:300]))
     print(json.dumps({"agree": sum(agreeing), "of": len(agreeing), "unscored": unscored}, indent=1))
+
+
+def submission(ready, submitted, folder):
+    names = [row["instance_id"] for _, row in read_jsonl(Path(ready))]
+    predictions = json.loads(Path(submitted, "trajs/preds.json").read_text())
+    rows = []
+    for name in names:
+        report = json.loads(Path(submitted, "logs", name, "report.json").read_text())
+        rows.append(predictions[name] | {"resolved": report.get(name, report)["resolved"]})
+    write_jsonl(published := Path(folder, "published.jsonl"), rows)
+    verdicts(ready, published, folder, published)
 
 
 def seconds(call, *arguments, **named):
@@ -101,4 +114,4 @@ def times(tasks, every=1):
 
 
 if __name__ == "__main__":
-    {"verdicts": verdicts, "time": times}[sys.argv[1]](*sys.argv[2:])
+    {"verdicts": verdicts, "submission": submission, "time": times}[sys.argv[1]](*sys.argv[2:])

@@ -82,18 +82,13 @@ def for_tests(package: Package, python: tuple[int, ...]) -> Chosen:
 
 def imported_by_tests(package: Package) -> list[str]:
     """The optional dependencies that the tests import. No name is guessed: each is declared."""
-    declared = [
-        line for each in (*package.groups.values(), *package.extras.values()) for line in each
-    ]
-    return those_imported(declared, package.folder)
-
-
-def those_imported(declared: Iterable[str], folder: Path) -> list[str]:
-    """The requirements whose names the tests of the project in `folder` import."""
-    files = (p for glob in ("**/test*/**/*.py", "**/*test*.py") for p in folder.glob(glob))
+    files = (p for glob in ("**/test*/**/*.py", "**/*test*.py") for p in package.folder.glob(glob))
     texts = (path.read_bytes() for path in {*files} if path.is_file())
     modules = {name_of(name.decode()) for text in texts for name in _IMPORT.findall(text)}
     names = {f"{prefix}{name}" for name in modules for prefix in ("", "py", "python-")}
+    declared = [
+        line for each in (*package.groups.values(), *package.extras.values()) for line in each
+    ]
     return [*{name_of(line): line for line in declared if name_of(line) in names}.values()]
 
 

@@ -51,7 +51,7 @@ def announcement(tasks: Sequence[PlannedTask]) -> list[str]:
     names = sorted({name for name, _ in recipes})
     sources = sorted({recipe.source for _, recipe in recipes})
     lines = [
-        f"{plural(len(tasks), 'task')}, with recipes from {' and '.join(sources)}.",
+        f"{plural(len(tasks), 'task')}, with recipes from: {', '.join(sources)}.",
         "Outside the sandbox, this runs the build scripts of these projects, and of those of their "
         f"libraries that have no wheel: {', '.join(names)}.",
     ]

@@ -41,14 +41,19 @@ class RecipeProject(PythonProject):
             lines = requirements.flattened([f"-r {file}"] if file else [], folder)
             self._add([*_OF_CONDA, *recipe.packages, *lines], pins=pins)
             if file := self._first_of(recipe.conda_files):
-                # A name of conda may be a stranger's on PyPI, so none of these is built.
-                wanted_lines = requirements.those_imported(conda_packages(text_of(file)), folder)
-                self._add(wanted_lines, "--only-binary=:all:", pins=pins)
+                self._add_from_conda(file, pins)
         if {*_OF_CONDA} <= {*self.left_out}:
             raise InputError("the package index does not answer, or gives no dates of uploads")
         if not (self._installs.isolates_build and (folder / "pyproject.toml").exists()):
             self._build_options = ["--no-build-isolation"]  # as pip did for a bare setup.py
         return super().build(environment, wanted, must_succeed=False)
+
+    def _add_from_conda(self, file: Path, pins: Sequence[str]) -> None:
+        """A name of conda may be a stranger's on PyPI. So only those packages are installed that
+        the project declares too, and that its tests import."""
+        declared = {*map(name_of, requirements.imported_by_tests(self._packages[0]))}
+        lines = conda_packages(text_of(file))
+        self._add([line for line in lines if name_of(line) in declared], pins=pins)
 
     def _build_into(self, package: Package, target: Path, must_succeed: bool) -> bool:
         if not (is_built := super()._build_into(package, target, must_succeed)):

@@ -41,6 +41,10 @@ class FileDiff:
         return [line for hunk in self.hunks for line in hunk.lines]
 
     def apply(self, draft: Draft) -> None:
+        if self.headers.get("new file mode") in _LINK_MODES:
+            # Agents leave such links behind when they reproduce a bug.
+            draft.notes.append(f"{self.path}, which is a new link or submodule")
+            return
         if any(value.rpartition(" ")[2] in _LINK_MODES for value in self.headers.values()):
             raise EditError(f"{self.path}: links and submodules cannot be changed")
         if "Binary files" in self.headers and self.new is not None:

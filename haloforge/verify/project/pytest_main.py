@@ -85,6 +85,8 @@ def _plugin(
                 examples = item.dtest.examples
                 item.dtest.globs[_END] = functools.partial(end, item)
                 examples.append(type(examples[0])(f"{_END}()", "", lineno=examples[-1].lineno))
+            elif not hasattr(item, "dtest"):  # the project's own kind, such as mypy's data files
+                item.runtest = marked(item.runtest, functools.partial(end, item))
             yield
 
         @pytest.hookimpl(hookwrapper=True)
@@ -133,4 +135,6 @@ def main() -> int:
     sys.path[:0] = own
     activate(request, own)
     arguments = [*cases.arguments, *options(cases.arguments)]
+    if re.match(r"2\.|3\.[0-4]\.", pytest.__version__):  # these lack the option
+        arguments = [word for word in arguments if word != "--rootdir=."]
     return exit_status(int(pytest.main(arguments, plugins=[plugin, cases, *plugins()])))

@@ -9,6 +9,7 @@ import re
 import shutil
 import site
 import sys
+import sysconfig
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from importlib import import_module
@@ -75,6 +76,8 @@ def aliases(test: str) -> "set[str]":
         method, case, description = parts.groups()
         printed = {f"{method} ({case})", f"{method} ({case}.{method})", description or test}
         return {test, method, f"{case}.{method}", *printed}
+    if "::()::" in test:  # before version 4, pytest's ids name the instance of a class too
+        return {test, *aliases(test.replace("::()::", "::"))}
     function, cut = test.partition("[")[0], test.partition(" ")[0]
     cut = cut if "[" in cut else test
     short = re.sub(r"\[/[^/].*/", "[/", cut[: cut.rfind("]") + 1] or cut)
@@ -103,7 +106,12 @@ class Listed:
 
 
 class Repeatable:
-    """A plugin that fixes Hypothesis's examples, and runs each benchmark only once."""
+    """A plugin that fixes Hypothesis's examples, runs each benchmark only once, and keeps the tests
+    in this process."""
+
+    def pytest_load_initial_conftests(self, early_config: Any, args: "list[str]") -> None:
+        if early_config.pluginmanager.hasplugin("xdist") and "--" not in args:
+            args.append("-n0")
 
     def pytest_cmdline_main(self, config: Any) -> None:
         given = vars(config.option)
@@ -172,6 +180,9 @@ def activate(request: "Mapping[str, Any]", roots: "Sequence[str]") -> None:
     libraries = request["libraries"]
     if libraries:
         site.addsitedir(libraries)
+        # Tools that inspect code ask for these folders, to tell libraries from a project.
+        for scheme in vars(sysconfig)["_INSTALL_SCHEMES"].values():
+            scheme.update(purelib=libraries, platlib=libraries)
         lines.append(f"import site; site.addsitedir({libraries!r})")
         programs = {path.name: path for path in Path(libraries).glob("bin/*")}
     (packages / "project.pth").write_text("\n".join(lines))

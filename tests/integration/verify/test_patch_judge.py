@@ -177,3 +177,10 @@ def test_each_runner_names_the_test_that_failed(runner):
     wrong = project.judge_changes({})
     assert wrong.failed_test and wrong.diagnostics.startswith(f"{wrong.failed_test}: ")
     assert project.judge_changes({path: b"(not code"}).failed_test is None
+
+
+def test_a_new_link_beside_a_fix_is_left_out_and_named():
+    link = "diff --git a/a b/a\nnew file mode 120000\n--- /dev/null\n+++ b/a\n@@ -0,0 +1 @@\n+/\n"
+    verdict = judged(ROW, link + FIX)
+    assert (verdict["outcome"], verdict["patch"]) == ("passed", FIX)
+    assert verdict["diagnostics"] == "Not applied: a, which is a new link or submodule."

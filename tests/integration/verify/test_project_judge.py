@@ -189,3 +189,21 @@ def test_a_copy_of_the_reference_is_left_out(path):
     fields = {**PYTEST.fields, "files": {**PYTEST_FILES, path: PYTEST.right}}
     verdict = judged({**fields, "reference": PYTEST.right}, f"exec(open({path!r}).read())")
     assert "FileNotFoundError" in verdict["diagnostics"]
+
+
+def test_a_project_s_own_kind_of_test_counts():
+    conftest = """
+import pytest
+class Sum(pytest.Item):
+    def runtest(self):
+        from calc.core import add
+        assert add(1, 2) == 3
+class Sums(pytest.File):
+    def collect(self):
+        yield Sum.from_parent(self, name="three")
+def pytest_collect_file(parent, file_path):
+    return Sums.from_parent(parent, path=file_path) if file_path.suffix == ".sums" else None
+"""
+    fields = PYTEST.fields | {"files": {"tests/conftest.py": conftest, "tests/a.sums": ""}}
+    assert counts(judged(fields, PYTEST.right)) == ("passed", 1, 1)
+    assert counts(judged(fields, PYTEST.wrong)) == ("wrong_answer", 0, 1)

@@ -101,7 +101,7 @@ def test_each_form_gives_the_same_file(form, line_end):
         (replace("../x.py", "", "b"), "leaves the project"),
         ("/etc/x.py\n```\nx\n```", "leaves the project"),
         ("--- /dev/null\n+++ b/a/../../x\n@@ -0,0 +1 @@\n+x\n", "leaves the project"),
-        ("diff --git a/x b/x\nnew file mode 120000\n", "links and submodules"),
+        ("diff --git a/x b/x\ndeleted file mode 120000\n", "links and submodules"),
         (replace("link/x.py", "", "b"), "because link exists"),
         ("diff --git a/src b/src\nnew file mode 100644\n", "because src/cart.py exists"),
         (replace("x" * 300 + ".py", "", "b"), "not a valid path"),
