@@ -41,7 +41,8 @@ def env_group() -> None:
     "requirements",
     multiple=True,
     metavar="REQUIREMENT",
-    help="Another library, or another version of one, such as 'pytest<9'; may be repeated.",
+    help="Another library, or another version of one, such as 'pytest<9'; may be repeated. "
+    "With --tasks, it is added for those that are not ready without it.",
 )
 @click.option(
     "--without", multiple=True, metavar="NAME", help="A library to leave out; may be repeated."
@@ -106,10 +107,19 @@ def prepare(
         halo-forge env prepare --tasks test.parquet --output ready.jsonl
     """
     if tasks:
-        if name or crates or extras or requirements or without or no_build or no_lock:
+        if name or crates or extras or without or no_build or no_lock:
             raise click.UsageError("--tasks takes the place of NAME, MANIFESTS and their options")
         settings = settings_of(config, assignments, None)
-        _prepare_tasks(settings, tasks, output or _READY, repos, retry, dry_run, as_json)
+        _prepare_tasks(
+            settings=settings,
+            tasks=tasks,
+            output=output or _READY,
+            repos=repos,
+            libraries=requirements,
+            retry=retry,
+            dry_run=dry_run,
+            as_json=as_json,
+        )
         return
     if output or repos or retry or dry_run:
         raise click.UsageError("--output, --repo, --retry and --dry-run need --tasks")
@@ -133,6 +143,7 @@ def _prepare_tasks(
     tasks: Path,
     output: Path,
     repos: tuple[str, ...],
+    libraries: tuple[str, ...],
     retry: bool,
     dry_run: bool,
     as_json: bool,
@@ -150,7 +161,7 @@ def _prepare_tasks(
         return
     for line in lines:
         report.say(line)
-    results = prepare_tasks(task_set, settings.verify, report, retry)
+    results = prepare_tasks(task_set, settings.verify, report, retry, libraries)
     show(as_json, lambda: readiness_tree(results, output), lambda: readiness_table(results, output))
     if lost := sum(result.cause is Cause.INFRA_ERROR for result in results):
         raise InfraError(f"{lost} of the tasks could not be checked; the same command tries again")

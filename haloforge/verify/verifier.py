@@ -144,6 +144,10 @@ class Verifier:
         """The sandboxes that see what a problem with snapshots needs."""
         return self._workplace(problem)
 
+    def forget(self) -> None:
+        """Frees the memory of what references have shown, if no problem will be judged again."""
+        self._memory = {}
+
     def close(self) -> None:
         """Ends the programs that are running."""
         self._workplaces.close()

@@ -2,12 +2,13 @@
 
 import re
 import tempfile
+import traceback
 from dataclasses import astuple, dataclass, replace
 from functools import partial
 from pathlib import Path
 from threading import Event, Lock
 
-from haloforge.errors import InputError, ResourceError
+from haloforge.errors import InputError, ResourceError, StoppedError, first_line
 from haloforge.sandbox.places import Places
 from haloforge.schema import digest
 from haloforge.stages.environments import prepare_environment
@@ -69,6 +70,12 @@ class Builder:
             self._build(build)
         except (InputError, ResourceError) as error:
             return f"{error}; see {build.log}"
+        except StoppedError:
+            raise
+        except Exception as error:  # an odd manifest in one project must not stop all others
+            with build.log.open("a") as log:
+                traceback.print_exc(file=log)
+            return f"{first_line(error)}; see {build.log}"
         return ""
 
     def _build(self, build: Build) -> None:

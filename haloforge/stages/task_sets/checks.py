@@ -3,6 +3,7 @@
 import json
 import re
 import time
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -37,10 +38,13 @@ def prepared_row(row: Row, task: PlannedTask, environment: str) -> dict[str, Any
 
 
 class Checker:
-    """With `retry`, it checks tasks again that were not ready before."""
+    """With `retry` or more `libraries`, it checks tasks again that were not ready before."""
 
-    def __init__(self, verifier: Verifier, builder: Builder, retry: bool) -> None:
-        self._verifier, self._builder, self._retry = verifier, builder, retry
+    def __init__(
+        self, verifier: Verifier, builder: Builder, retry: bool, libraries: Sequence[str]
+    ) -> None:
+        self._verifier, self._builder = verifier, builder
+        self._retry, self._libraries = retry or bool(libraries), libraries
 
     def known(self, task: PlannedTask) -> Readiness | None:
         """The result of an earlier check, unless the environment has changed since."""
@@ -54,21 +58,24 @@ class Checker:
         return None
 
     def check(self, task: PlannedTask, row: Row) -> Readiness:
-        """A task that fails in its version's environment gets one from its own commit, since the
-        project's dependencies or extensions may have changed in between."""
         began = time.monotonic()
-        result = self._check_with(task.build, task, row)
-        if (
-            task.build
-            and task.build.commit != task.commit
-            and result.cause in _MAY_BE_THE_ENVIRONMENT
-        ):
-            result = self._check_with(replace(task.build, commit=task.commit), task, row)
+        for build in self._builds_for(task):
+            result = self._check_with(build, task, row)
+            if result.cause not in _MAY_BE_THE_ENVIRONMENT:
+                break
         result = result.model_copy(update={"seconds": round(time.monotonic() - began, 1)})
         raise_if_stopped(self._builder.stop)  # an interruption is not the task's fault
         if result.cause is not Cause.INFRA_ERROR:
             write_lines(self._path(task), [result.model_dump_json()])
         return result
+
+    def _builds_for(self, task: PlannedTask) -> list[Build | None]:
+        """A task that fails in its version's environment gets one with the user's libraries, and
+        then one from its own commit, whose dependencies or extensions may differ."""
+        if not task.build:
+            return [None]
+        extended = replace(task.build, recipe=task.build.recipe.with_libraries(self._libraries))
+        return [*dict.fromkeys((task.build, extended, replace(extended, commit=task.commit)))]
 
     def _path(self, task: PlannedTask) -> Path:
         judged_by = json.dumps(self._verifier.settings.judging(), default=str)
@@ -92,6 +99,7 @@ class Checker:
             "code": problem.reference.get(problem.language or "", ""),
         }
         verdict = self._verifier.verify(sample)
+        self._verifier.forget()
         cause = _cause_of(verdict, has_patch=bool(sample["code"]))
         detail = " ".join(verdict["diagnostics"].split()) if cause else ""
         if build and cause and (left_out := record_of(str(folder)).left_out):

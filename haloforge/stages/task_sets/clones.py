@@ -23,6 +23,7 @@ def clone(repository: Repository, folder: Path) -> None:
             address = f"https://github.com/{repository}"
             _git(folder.parent, "clone", "--quiet", "--no-checkout", address, str(partial))
             partial.rename(folder)
+    folder.with_name(f"{folder.name}.lock").unlink(missing_ok=True)  # the folder is the user's
 
 
 def fetched_commit(folder: Path, name: str) -> str:

@@ -62,9 +62,14 @@ def announcement(tasks: Sequence[PlannedTask]) -> list[str]:
 
 
 def prepare_tasks(
-    task_set: TaskSet, settings: VerifySettings, report: Report, retry: bool = False
+    task_set: TaskSet,
+    settings: VerifySettings,
+    report: Report,
+    retry: bool = False,
+    libraries: Sequence[str] = (),
 ) -> list[Readiness]:
-    """Returns the result of each task. The same call resumes."""
+    """Returns the result of each task. The same call resumes. `libraries` are added for the tasks
+    that are not ready without them."""
     tasks, places = task_set.tasks, settings.places()
     builder = Builder(places, retry)
     with ExitStack() as stack:
@@ -73,7 +78,7 @@ def prepare_tasks(
         stack.callback(builder.stop.set)
         _clone_missing(tasks, report)
         assign_builds(tasks, places.python)
-        checker = Checker(pool.verifier, builder, retry)
+        checker = Checker(pool.verifier, builder, retry, libraries)
         known = (result for result in map(checker.known, tasks) if result)
         results = {result.instance_id: result for result in known}
         builds = {t.build: None for t in tasks if t.build and t.instance_id not in results}

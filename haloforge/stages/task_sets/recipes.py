@@ -2,7 +2,7 @@
 
 import re
 import shlex
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -45,6 +45,13 @@ class Recipe:
     """`packages` has all libraries with their versions, so nothing is resolved."""
     names_test_libraries: bool = True
     """If not, they are chosen from the project's manifests."""
+
+    def with_libraries(self, requirements: Sequence[str]) -> "Recipe":
+        """The same recipe, in which these requirements replace those of the same names."""
+        names = {*map(name_of, requirements)}
+        kept = (line for line in self.packages if name_of(line) not in names)
+        last = (shlex.join(["pip", "install", *requirements]),) if requirements else ()
+        return replace(self, packages=(*kept, *requirements), commands=(*self.commands, *last))
 
 
 OF_THE_PROJECT = Recipe("the project's manifests", names_test_libraries=False)

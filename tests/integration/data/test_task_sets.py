@@ -136,6 +136,15 @@ def test_a_retry_installs_what_was_missing(here, row, registry):
     assert json.loads(done.stdout)["ready"] == 1, results
 
 
+def test_another_library_is_added_only_for_the_tasks_that_need_it(here, row, registry):
+    write_wheel(Path(registry["UV_CONFIG_FILE"]).parent, "extra", 1, {"extra.py": ""})
+    plain = row | {"base_commit": row["environment_setup_commit"]}
+    needy = plain | {"instance_id": "needy", "patch": diff(SOURCE, BUGGY, f"import extra\n{FIXED}")}
+    done, results = prepare(here, [plain, needy], "--with", "extra")
+    assert "2 of 2 tasks are ready" in done.stdout, results
+    assert len({each["environment"] for each in results.values()}) == 2
+
+
 def test_a_dry_run_and_wrong_input_run_nothing(here, row):
     done, _ = prepare(here, [row], "--dry-run")
     assert "have no wheel: owner/calc." in done.stdout

@@ -2,17 +2,20 @@
 
 import json
 import zipfile
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
 
 import haloforge
 from haloforge.errors import InputError, ResourceError
+from haloforge.sandbox.places import Places
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.storage import snapshots
 from haloforge.verify.storage.snapshots import content_digest, environment_named
-from haloforge.verify.toolchains.environment import NODE, RECORD
+from haloforge.verify.toolchains.environment import NODE, RECORD, Record
 from tests.support.projects import judged
+from tests.support.shop import write_project
 from tests.tools.libraries import NAME
 
 pytestmark = pytest.mark.compiler
@@ -121,3 +124,15 @@ def test_a_node_that_lacks_a_snapshot_fetches_it_whole(tmp_path, local_ray, monk
     assert content_digest(copy, names) == source.name
     with pytest.raises(ResourceError, match="no node of the cluster can read"):
         snapshots.here(str(source.with_name("0" * 16)))
+
+
+@pytest.mark.ray
+def test_a_node_fetches_the_python_that_was_installed_for_tasks(tmp_path, local_ray, monkeypatch):
+    monkeypatch.setenv("HALOFORGE_CACHE", str(tmp_path / "head"))
+    home = snapshots.snapshot(
+        snapshots.PYTHONS, "0" * 16, lambda folder: write_project(folder, {"bin/python3.6": "it"})
+    )
+    monkeypatch.setenv("HALOFORGE_CACHE", str(tmp_path / "node"))
+    monkeypatch.setattr(snapshots, "os", SimpleNamespace(access=lambda *_: False, R_OK=0))
+    python = Path(Record(python=str(home / "bin/python3.6")).with_python(Places()).python)
+    assert python.is_relative_to(tmp_path / "node") and python.read_text() == "it"
