@@ -79,14 +79,15 @@ def prepare_tasks(
         _clone_missing(tasks, report)
         assign_builds(tasks, places.python)
         checker = Checker(pool.verifier, builder, retry, libraries)
-        known = (result for result in map(checker.known, tasks) if result)
-        results = {result.instance_id: result for result in known}
-        builds = {t.build: None for t in tasks if t.build and t.instance_id not in results}
+        builds = {task.build: None for task in tasks if task.build and not checker.known(task)}
         with report.stage("environments", len(builds), "environments") as stage:
             for build, fault in pool.map(builder.fault_of, builds):
                 if fault:
                     report.warn(f"warning: {build.name}: {fault}")
                 stage.advance()
+        # A task that was ready is checked again if its environment has just been rebuilt.
+        known = (result for result in map(checker.known, tasks) if result)
+        results = {result.instance_id: result for result in known}
         with report.stage("checking", len(tasks), "tasks") as stage:
             stage.already(len(results))
             waiting = (job for job in task_set.with_rows() if job[0].instance_id not in results)
