@@ -14,9 +14,10 @@ import zipfile
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
+from threading import Event
 from typing import Any
 
-from haloforge.errors import InputError
+from haloforge.errors import InputError, raise_if_stopped
 from haloforge.files.specs import read_text
 from haloforge.sandbox.places import Places, box_python
 from haloforge.stages.preparing.package import MANIFESTS, has_manifest
@@ -56,10 +57,12 @@ def prepare_environment(
     crates: Path | None = None,
     options: ProjectOptions | None = None,
     project_type: Callable[..., PythonProject] = PythonProject,
+    stop: Event | None = None,
 ) -> Path:
     """Builds the libraries of `manifests` for the toolchains in `places`, and returns the snapshot
     that `name` now stands for. `crates` is a folder of unpacked crates to use instead of crates.io.
-    Raises InputError or ResourceError, and `name` then keeps its meaning."""
+    Raises InputError or ResourceError, or StoppedError if `stop` is set. `name` then keeps its
+    meaning."""
     if not NAME.fullmatch(name):
         raise InputError(
             f"'{name}' is not a valid environment name: use letters, digits, _ . and -"
@@ -89,6 +92,7 @@ def prepare_environment(
         for kind, paths in by_kind.items():
             say(f"Preparing {', '.join(path.resolve().name for path in paths)} ...")
             getattr(build, kind)(paths)
+        raise_if_stopped(stop)  # Ctrl-C also ends the tools, whose failure may have been ignored
         names = tuple(manifest.resolve().name for manifest in manifests)
         record = Record(
             manifests=names, built_for=build.built_for, crates=build.crate_files, **build.project
@@ -199,9 +203,8 @@ class _Build:
         else:  # its byte code holds the source's time
             for source in target.rglob("*.py"):
                 os.utime(source, (_FIXED_TIME, _FIXED_TIME))
-        subprocess.run(
-            [python, "-I", "-Wignore", "-m", "compileall", "-qq", "-j0", *timeless, target]
-        )
+        command = [python, "-I", "-m", "compileall", "-qq", "-j0", *timeless, str(target)]
+        subprocess.run(command, stderr=subprocess.DEVNULL)
 
     def node(self, manifests: list[Path]) -> None:
         self.built_for["javascript"] = platform_of("javascript", self.places)

@@ -95,4 +95,5 @@ class Builder:
                 places=replace(self._places, python=build.python or provide_python(version, log)),
                 say=partial(print, file=log, flush=True),
                 project_type=partial(RecipeProject, recipe=recipe, log=log, stop=self.stop),
+                stop=self.stop,
             )
