@@ -107,7 +107,7 @@ def _samples(
         with judging_session(settings, rescoring.found.rows) as session:
             rescore(session, rescoring)
     totals = scores(output)
-    coverage = rescoring.coverage(totals)
+    coverage = rescoring.coverage()
     text = f"{scores_table(totals, coverage)}\nVerdicts: {output}"
     show(as_json, lambda: scores_tree(totals, output, coverage), lambda: text)
 

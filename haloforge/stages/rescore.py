@@ -63,13 +63,17 @@ class Rescoring:
     unready: frozenset[str] = frozenset()
     """The tasks that `env prepare --tasks` left out. Their samples are not judged."""
 
-    def coverage(self, totals: "Scores") -> Coverage | None:
+    def coverage(self) -> Coverage | None:
         """Only for tasks that ask for edits, whose scores are by convention over a whole set."""
         problems = self.problems or {}
         if not any(problem.asks_for_edits for problem in problems.values()):
             return None
-        counts = {name: (totals.passed[name], n) for name, n in totals.scored.items()}
-        counts = {name: each for name, each in counts.items() if name in problems}
+        passed, scored = Counter[str](), Counter[str]()
+        for verdict in _verdicts(self.output):
+            if (name := verdict["problem_id"]) in problems:
+                passed[name] += verdict["outcome"] == Outcome.PASSED
+                scored[name] += verdict["outcome"] not in UNSCORED
+        counts = {name: (passed[name], scored[name]) for name in scored}
         return Coverage.of(counts, len(problems), self.unready)
 
 
@@ -265,17 +269,12 @@ class Scores:
     """Samples that an infrastructure error kept from being judged in full."""
     at_fault: set[str] = field(default_factory=set)
     """Ids of problems whose own tests or checker are at fault."""
-    passed: Counter[str] = field(default_factory=Counter)
-    scored: Counter[str] = field(default_factory=Counter)
-    """These two count samples by problem. `scored` has every problem with a verdict."""
 
     def add(self, verdict: dict[str, Any]) -> None:
         """Counts one verdict."""
         self.outcomes[verdict["outcome"]] += 1
         self.tiers[verdict["sandbox_tier"]] += 1
         self.lost += shards.is_lost(verdict)
-        self.passed[verdict["problem_id"]] += verdict["outcome"] == Outcome.PASSED
-        self.scored[verdict["problem_id"]] += verdict["outcome"] not in UNSCORED
         if verdict["outcome"] == Outcome.PROBLEM_ERROR:
             self.at_fault.add(verdict["problem_id"])
         if verdict["outcome"] not in UNSCORED:

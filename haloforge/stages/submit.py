@@ -129,10 +129,11 @@ def check_clones(source: str | None) -> None:
     """Raises InputError if an uploaded file has tasks whose clones the cluster would lack."""
     if not source or Path(source).is_absolute() or not Path(source).is_file():
         return
-    first: dict[str, object] = {}
+    lacks_clones = False
     with suppress(InputError):  # the job reports what is wrong with its rows
-        _, first = next(read_objects(Path(source)), ("", {}))
-    if is_swe_task(first) and not Path(str(first.get("project") or "")).is_absolute():
+        tasks = (row for _, row in read_objects(Path(source)) if is_swe_task(row))
+        lacks_clones = any(not Path(str(row.get("project") or "")).is_absolute() for row in tasks)
+    if lacks_clones:
         raise InputError(
             f"{source}: its tasks need clones and environments, which are too large to upload; "
             f"make them on the cluster with `halo-forge submit env --tasks {source} --output "

@@ -70,7 +70,7 @@ class Builder:
             self._build(build)
         except (InputError, ResourceError) as error:
             return f"{error}; see {build.log}"
-        except StoppedError:
+        except (StoppedError, OSError):  # a full disk is not the project's fault
             raise
         except Exception as error:  # an odd manifest in one project must not stop all others
             with build.log.open("a") as log:

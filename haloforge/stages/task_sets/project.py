@@ -64,7 +64,6 @@ class RecipeProject(PythonProject):
         self._build_options = []
         if not self._recipe.is_frozen:
             self._add(self._declared())
-        raise_if_stopped(self._stop)
         self._keep_libraries(environment)
 
     def _declared(self) -> list[str]:

@@ -19,12 +19,12 @@ from haloforge.syntax import parse_module
 
 @dataclass(frozen=True)
 class Release:
-    """A package with recipes, and the date at which the set's own images were built."""
+    """A package with recipes, and a date at which its set's tasks worked."""
 
     name: str
     version: str
     sha256: str
-    images_built: str
+    worked_on: str
 
     def __str__(self) -> str:
         return f"{self.name} {self.version}"
@@ -52,13 +52,14 @@ SWE_BENCH = Release(
     name="swebench",
     version="4.1.0",
     sha256="1243776f720047cc9e20a427f7a52b75c13a07abda6154fb60fe77f82ec8af57",
-    images_built="2024-10-25",
+    worked_on="2024-10-25",
 )
+# The date is that of a row in the test data of its repository.
 SWE_SMITH = Release(
     name="swesmith",
     version="0.0.9",
     sha256="cbb98a52fc573b38032cde1179b6ce5f5862ce7c31d6931cfd5b8ad4969ce900",
-    images_built="2025-03-21",
+    worked_on="2025-03-21",
 )
 
 

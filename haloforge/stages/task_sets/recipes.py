@@ -73,10 +73,10 @@ def recipe_for(row: Row) -> Recipe:
         return recipe
     if repository.copied_at:
         spec = swe_smith_spec(repository.copied_at)
-        recipe = _from_spec(spec, str(SWE_SMITH), SWE_SMITH.images_built)
+        recipe = _from_spec(spec, str(SWE_SMITH), SWE_SMITH.worked_on)
         return replace(recipe, names_test_libraries=False)
     if published := swe_bench_spec(str(repository), str(row.get("version"))):
-        return _from_spec(published, str(SWE_BENCH), SWE_BENCH.images_built)
+        return _from_spec(published, str(SWE_BENCH), SWE_BENCH.worked_on)
     return OF_THE_PROJECT
 
 
