@@ -23,6 +23,7 @@ _PACKAGES = """
     bufio bytes errors fmt math math/big math/bits os reflect regexp sort strconv strings testing
     time unicode unicode/utf8 container/heap container/list
 """
+COMMON_PACKAGES = _PACKAGES.split()
 
 
 def _with_tests(code: str, tests: str, number: str, official: bool = False) -> str:
@@ -46,7 +47,7 @@ def _with_tests(code: str, tests: str, number: str, official: bool = False) -> s
     if official:
         used = [*dict.fromkeys([*own_packages, "fmt", "testing"])]
     else:  # Go rejects unused imports, such as those of the answer's own `main`
-        packages = dict.fromkeys([*own_packages, *_PACKAGES.split()])
+        packages = dict.fromkeys([*own_packages, *COMMON_PACKAGES])
         bare = GO.masked(program)
         used = [p for p in packages if re.search(rf"(?<![\w.]){p.rpartition('/')[2]}\.", bare)]
     return "package main\n" + "".join(f'import "{path}"\n' for path in used) + program

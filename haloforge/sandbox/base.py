@@ -33,7 +33,7 @@ from haloforge.languages.csharp import DOTNET, DOTNET_VARIABLES
 from haloforge.paths import is_inside
 from haloforge.sandbox import canaries
 from haloforge.sandbox.box import Box
-from haloforge.sandbox.box_files import FIXED_TREE, SHARED_MEMORY, STDOUT, TEMPORARY, TREE
+from haloforge.sandbox.box_files import ARCHIVE, FIXED_TREE, SHARED_MEMORY, STDOUT, TEMPORARY, TREE
 from haloforge.sandbox.guards import landlock_version
 from haloforge.sandbox.hiding import around
 from haloforge.sandbox.launcher import Launcher
@@ -237,7 +237,7 @@ class BaseSandbox:
         self.require(executable)
         if (runtime := Path(executable).name) == DOTNET:  # it keeps each assembly open
             variables, limits = {**DOTNET_VARIABLES, **variables}, replace(limits, open_files=500)
-        if wrong := [n for n in files if n not in (TREE, FIXED_TREE) and not is_inside(n)]:
+        if wrong := [n for n in files if n not in (TREE, FIXED_TREE, ARCHIVE) and not is_inside(n)]:
             raise InfraError(f"a sandbox's file needs a path such as 'src/a.py', not '{wrong[0]}'")
         if not self.guards.limits:
             limits = replace(limits, **UNLIMITED)

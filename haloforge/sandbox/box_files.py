@@ -15,6 +15,8 @@ STDOUT = "/dev/stdout"
 TREE, FIXED_TREE = ".", "./"
 """The names of a request's files that hold a whole tree (see `trees.py`). The program cannot change
 the second one, but can create files beside its top entries."""
+ARCHIVE = "././"
+"""The name of a request's file that the program never sees. TREE may name slices of it."""
 ALL_IS_STACK = "10000-20000 ---p 0 00:00 0\n20000-ffffffffffff rw-p 0 00:00 0 [stack]\n"
 """A /proc/self/maps that tells nothing, but lets libc work out the bounds of the main stack."""
 TEMPORARY, SHARED_MEMORY = "/tmp", "/dev/shm"
@@ -32,10 +34,10 @@ MS_RDONLY, MS_NOSUID, MS_NODEV, MS_REMOUNT, MS_BIND = 1, 2, 4, 32, 4096
 MS_NOEXEC, MS_REC = 8, 16384
 
 
-def copy(source: int, target: int, size: int) -> None:
+def copy(source: int, target: int, size: int, start: int = 0) -> None:
     """Copy up to `size` bytes of a file, whose offset stays: other sandboxes may be reading it."""
     done = 0
-    while done < size and (more := os.sendfile(target, source, done, size - done)):
+    while done < size and (more := os.sendfile(target, source, start + done, size - done)):
         done += more
 
 
@@ -97,9 +99,10 @@ def bind(source: str, target: str, read_only: bool = False) -> None:
 
 def write_files(files: dict[str, int], fds: list[int], folder: str) -> None:
     """Copy the descriptors at these indexes into files in `folder`."""
+    archive = fds[files.pop(ARCHIVE)] if ARCHIVE in files else -1
     for name, index in list(files.items()):
         if name == TREE:
-            files.update(dict.fromkeys(write_tree(fds[index], folder), index))
+            files.update(dict.fromkeys(write_tree(fds[index], folder, archive), index))
             continue
         if "/" in name:
             os.makedirs(os.path.dirname(f"{folder}/{name}"), exist_ok=True)
@@ -108,17 +111,23 @@ def write_files(files: dict[str, int], fds: list[int], folder: str) -> None:
         os.close(file)
 
 
-def write_tree(source: int, folder: str) -> list[str]:
-    """Create the files and links of a packed tree in `folder`, and return their paths."""
-    tree = marshal.loads(os.pread(source, os.fstat(source).st_size, 0))
+def write_tree(source: int, folder: str, archive: int = -1) -> list[str]:
+    """Create the files, links and folders of a packed tree in `folder`, and return their paths."""
+    tree, times = marshal.loads(os.pread(source, os.fstat(source).st_size, 0))
     for name, content in tree.items():
         path = f"{folder}/{name}"
-        os.makedirs(os.path.dirname(path), exist_ok=True)
+        os.makedirs(path if content is None else os.path.dirname(path), exist_ok=True)
         if isinstance(content, str):
             os.symlink(content, path)
-            continue
-        with open(os.open(path, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o755), "wb") as file:
-            file.write(content)
+        elif content is not None:
+            with open(os.open(path, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o755), "wb") as file:
+                if isinstance(content, bytes):
+                    file.write(content)
+                else:
+                    start, size = content
+                    copy(archive, file.fileno(), size, start)
+            if name in times:
+                os.utime(path, ns=(times[name], times[name]))
     return list(tree)
 
 

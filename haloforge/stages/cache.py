@@ -13,6 +13,7 @@ from haloforge.sandbox.mirrors import MIRRORS
 from haloforge.store.cache import cache_folder, unused
 from haloforge.verify.storage.shared_files import shared_folder
 from haloforge.verify.storage.snapshots import (
+    BUILDS,
     DATABASES,
     ENVIRONMENTS,
     PROJECTS,
@@ -92,7 +93,7 @@ def _prune_shared(older_than_days: float, dry_run: bool) -> int:
 def _snapshots() -> Iterator[CacheEntry]:
     """Pythons and environments that have a name stay, since only registries could restore them."""
     named = {*environments().values()}
-    for kind in (PROJECTS, DATABASES, ENVIRONMENTS, PYTHONS):
+    for kind in (PROJECTS, DATABASES, ENVIRONMENTS, PYTHONS, BUILDS):
         for path in _folders_in(snapshots_folder() / kind):
             if is_snapshot(str(path)):
                 used = max(

@@ -3,7 +3,6 @@
 This runs outside the sandbox and may use the network, since manifests are the user's own.
 """
 
-import json
 import os
 import re
 import shutil
@@ -18,15 +17,17 @@ from threading import Event
 from typing import Any
 
 from haloforge.errors import InputError, raise_if_stopped
-from haloforge.files.specs import read_text
 from haloforge.sandbox.places import Places, box_python
+from haloforge.stages.preparing.crates import Crates
+from haloforge.stages.preparing.go_modules import download_modules
+from haloforge.stages.preparing.node_packages import install_packages
 from haloforge.stages.preparing.package import MANIFESTS, has_manifest
 from haloforge.stages.preparing.project import ProjectOptions, PythonProject
 from haloforge.stages.preparing.requirements import local_folders, requirement_files
-from haloforge.stages.preparing.tools import find_uv, read_toml, run_tool
+from haloforge.stages.preparing.tools import find_uv, run_tool
 from haloforge.store.cache import cache_folder
 from haloforge.verify.project.archives import is_archive
-from haloforge.verify.project.cargo import cargo_of, is_local, toml_text
+from haloforge.verify.project.cargo import cargo_of
 from haloforge.verify.project.folders import project_folder
 from haloforge.verify.storage.snapshots import (
     ENVIRONMENTS,
@@ -39,14 +40,14 @@ from haloforge.verify.toolchains import environment
 from haloforge.verify.toolchains.environment import Record, platform_of
 
 KINDS = (
-    "a project's folder, requirements.txt, pyproject.toml, setup.py, Cargo.toml, package.json, a "
-    "jar file, or a folder of jars or of headers"
+    "a project's folder, requirements.txt, pyproject.toml, setup.py, Cargo.toml, go.mod, "
+    "package.json, a jar file, or a folder of jars or of headers"
 )
 _SHEBANG = re.compile(rb"\A#!(?:/bin/sh\n'''exec'.*\n.*|/.*/python[\d.]*)\n")
-_BY_SUFFIX = {".txt": "python", ".toml": "rust", ".json": "node", ".jar": "java"}
+_BY_SUFFIX = {".txt": "python", ".toml": "rust", ".json": "node", ".jar": "java", ".mod": "go"}
+_OTHER_MANIFESTS = ("package.json", "Cargo.toml", "go.mod")
 _HEADERS = {".h", ".hh", ".hpp", ".hxx"}
 _FIXED_TIME = 946_684_800
-_DEBIAN_CRATES = Path("/usr/share/cargo/registry")
 
 
 def prepare_environment(
@@ -70,7 +71,7 @@ def prepare_environment(
     by_kind: dict[str, list[Path]] = {}
     for manifest in map(_manifest_of, manifests):
         by_kind.setdefault(_kind_of(manifest), []).append(manifest.absolute())
-    for kind in ("rust", "node"):
+    for kind in ("rust", "node", "go"):
         if len(by_kind.get(kind, ())) > 1:
             raise InputError(f"{by_kind[kind][1]}: an environment can have only one such manifest")
     has_project = any(path.suffix.lower() != ".txt" for path in by_kind.get("python", ()))
@@ -110,9 +111,9 @@ def _is_python(folder: Path) -> bool:
 
 
 def _manifest_of(path: Path) -> Path:
-    """The folder of a JavaScript or Rust project stands for its manifest."""
+    """The folder of a JavaScript, Rust or Go project stands for its manifest."""
     is_library = any(each.suffix in (*_HEADERS, ".jar") for each in path.glob("*"))
-    others = () if is_library or _is_python(path) else (path / "package.json", path / "Cargo.toml")
+    others = () if is_library or _is_python(path) else (path / name for name in _OTHER_MANIFESTS)
     return next(filter(Path.is_file, others), path)
 
 
@@ -208,18 +209,7 @@ class _Build:
 
     def node(self, manifests: list[Path]) -> None:
         self.built_for["javascript"] = platform_of("javascript", self.places)
-        [manifest], folder = manifests, (self.folder / environment.NODE).parent
-        try:
-            package = json.loads(read_text(manifest))
-            # Its own scripts, such as `prepare`, would look for the project's sources.
-            package.pop("scripts", None)
-        except (ValueError, AttributeError, TypeError) as error:
-            raise InputError(f"{manifest}: expected a JSON object ({error})") from None
-        (self.folder / environment.NODE).mkdir(parents=True)
-        (folder / "package.json").write_text(json.dumps(package))
-        if (lock := manifest.with_name("package-lock.json")).is_file():
-            shutil.copyfile(lock, folder / lock.name)
-        run_tool(["npm", "install", "--no-audit", "--no-fund", "--include=dev"], manifest, folder)
+        install_packages(manifests[0], self.folder / environment.NODE, self.say)
 
     def java(self, manifests: list[Path]) -> None:
         folder = self.folder / environment.JAVA
@@ -243,57 +233,9 @@ class _Build:
             )
 
     def rust(self, manifests: list[Path]) -> None:
-        """Builds the dependencies of an empty crate, and keeps only their libraries."""
         self.built_for["rust"] = platform_of("rust", self.places)
-        [manifest], crate, cargo = manifests, self.scratch / "crate", cargo_of(self.places)
-        (crate / "src").mkdir(parents=True)
-        (crate / "src" / "lib.rs").touch()
-        package = {"name": "haloforge-environment", "version": "0.0.0", "edition": "2021"}
-        own = {"package": package, "dependencies": _dependencies(manifest), "workspace": {}}
-        (crate / "Cargo.toml").write_text(toml_text(own))
-        advice = f"; without crates.io, try --crates {_DEBIAN_CRATES}"
-        if self.crates:
-            local = {"directory": str(self.crates.absolute())}
-            sources = {"crates-io": {"replace-with": "given"}, "given": local}
-            (crate / ".cargo").mkdir()
-            (crate / ".cargo" / "config.toml").write_text(toml_text({"source": sources}))
-            advice = ""
-        elif (lock := manifest.with_name("Cargo.lock")).is_file():
-            shutil.copyfile(lock, crate / lock.name)
-        variables = {"RUSTC": str(cargo.with_name("rustc")), "CARGO_TARGET_DIR": str(crate / "out")}
+        crates = Crates(manifests[0], self.scratch, cargo_of(self.places), self.crates, self.say)
+        self.crate_files = crates.prepare(self.folder)
 
-        def cargo_says(*words: str) -> str:
-            return run_tool([str(cargo), *words], manifest, crate, variables, advice)
-
-        built = cargo_says("build", "--release", "--message-format=json-render-diagnostics")
-        resolved = json.loads(cargo_says("metadata", "--format-version=1"))["resolve"]
-        [root] = [node for node in resolved["nodes"] if node["id"] == resolved["root"]]
-        names = {each["pkg"]: each["name"] for each in root["deps"]}
-        (folder := self.folder / environment.RUST).mkdir()
-        for artifact in map(json.loads, built.splitlines()):
-            if artifact["reason"] != "compiler-artifact" or artifact["package_id"] == root["id"]:
-                continue
-            for file in map(Path, artifact["filenames"]):
-                if file.suffix in (".rlib", ".so"):
-                    shutil.copyfile(file, folder / file.name)
-                    # A crate that macros use too is built twice, for them without optimisation.
-                    for_programs = file.suffix == ".so" or artifact["profile"]["opt_level"] != "0"
-                    if for_programs and artifact["package_id"] in names:
-                        self.crate_files[names[artifact["package_id"]]] = file.name
-
-
-def _dependencies(manifest: Path) -> dict[str, object]:
-    """The crates from registries that a Cargo.toml needs to build and to test."""
-    given = read_toml(manifest)
-    merged: dict[str, object] = {}
-    features: dict[str, list[str]] = {}
-    for table in (given.get("workspace", {}), given):
-        for kind in ("dependencies", "dev-dependencies"):
-            for name, spec in table.get(kind, {}).items():
-                spec = {"version": spec} if isinstance(spec, str) else spec
-                features.setdefault(name, []).extend(spec.get("features", ()))
-                if not is_local(spec) and not spec.get("workspace"):
-                    merged[name] = {**spec, "optional": False, "features": features[name]}
-    if not merged:
-        raise InputError(f"{manifest}: expected crates under [dependencies]")
-    return merged
+    def go(self, manifests: list[Path]) -> None:
+        download_modules(manifests[0], self.scratch, self.folder, self.places, self.say)

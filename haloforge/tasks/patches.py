@@ -1,7 +1,6 @@
 """Completes a problem of judge `patch`: its prompt shows code, and says how to write edits."""
 
 import difflib
-import functools
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
@@ -14,9 +13,8 @@ from haloforge.verify.edits.lines import lines_of
 from haloforge.verify.edits.replacements import SEARCH, Replacement
 from haloforge.verify.extraction.answer_files import fenced
 from haloforge.verify.patch.protected import is_test
-from haloforge.verify.project.archives import is_archive
 from haloforge.verify.project.commits import commit_snapshot
-from haloforge.verify.project.folders import project_snapshot
+from haloforge.verify.project.folders import archive_snapshot
 
 CODE_CHARACTERS = 12_000
 """About 3,000 tokens. Longer files are shown in excerpts."""
@@ -140,10 +138,4 @@ def _folder_of(problem: Problem) -> Path | None:
         return commit_snapshot(problem.project, problem.commit).resolve()
     if (path := Path(problem.project)).is_dir():
         return path.resolve()
-    is_local = is_archive(problem.project) and path.is_file()
-    return _unpacked(problem.project, path.stat().st_mtime_ns if is_local else 0).resolve()
-
-
-@functools.lru_cache(maxsize=64)
-def _unpacked(archive: str, changed: int) -> Path:
-    return project_snapshot(archive)
+    return archive_snapshot(problem.project).resolve()

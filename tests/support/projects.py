@@ -143,6 +143,15 @@ EXAMPLES = {
         ),
         JAVASCRIPT,
     ),
+    "mocha": Example(
+        project(
+            "mocha",
+            "add.js",
+            {"test/add.js": NODE_TESTS.replace('require("node:test")', "it")},
+            environment=NAME,
+        ),
+        JAVASCRIPT,
+    ),
     "vitest": Example(
         project("npx vitest run", "add.ts", VITEST_FILES, environment=NAME),
         "export function add(a: number, b: number) { return a + b; }\n",

@@ -15,7 +15,11 @@ from haloforge.verify.storage.snapshots import environment_named
 from tests.support.paths import ROOT
 
 NAME = "haloforge-tests"
-PACKAGES = "librust-tokio-dev librust-serde-json-dev nlohmann-json3-dev junit5 libgoogle-gson-java"
+PACKAGES = (
+    "librust-tokio-dev librust-serde-json-dev nlohmann-json3-dev junit5 libgoogle-gson-java "
+    "libgtest-dev catch2 doctest-dev"
+)
+FRAMEWORKS = [Path("/usr/include", name) for name in ("gtest", "catch2", "doctest")]
 MANIFESTS = sorted((ROOT / "tests" / "support" / "libraries").iterdir())
 CRATES, HEADERS = Path("/usr/share/cargo/registry"), Path("/usr/include/nlohmann")
 JARS = ("junit-platform-console-standalone", "gson")
@@ -33,7 +37,7 @@ def is_current():
 
 def main():
     jars = [Path(f"/usr/share/java/{name}.jar") for name in JARS]
-    if not all(path.exists() for path in (CRATES, HEADERS, *jars)):
+    if not all(path.exists() for path in (CRATES, HEADERS, *FRAMEWORKS, *jars)):
         sys.exit(f"sudo apt-get install -y --no-install-recommends {PACKAGES}")
     with tempfile.TemporaryDirectory() as include:
         # Under another name, or the compiler would find the system's without the environment.

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import IO
 
+from haloforge.console.names import few
 from haloforge.errors import InputError, ResourceError
 from haloforge.sandbox.places import Places, box_python
 from haloforge.stages.preparing import requirements
@@ -124,7 +125,22 @@ class PythonProject:
             lines = [line for line in lines if name_of(line) not in sourced]
         # haloforge's own pytest needs only what Python has from this version on.
         runner = ["pytest"] if self.places.python_version() < (3, 11) else []
-        self._add_libraries([*lines, *runner, *options.requirements], options)
+        own = (line for each in self._packages for line in each.requires)
+        declared = {*map(name_of, own)}
+        from_files = {line for each in chosen.values() for line in each.lines}
+        pins = [line for line in lines if line in from_files and name_of(line) in declared]
+        pins = [line for line in pins if "==" in line.partition(";")[0]]
+        added = [*runner, *options.requirements]
+        try:
+            self._add_libraries([*lines, *added], options)
+        except InputError:
+            if not pins:  # a pinned release may be older than this Python
+                raise
+            self._say(f"warning: trying again with the project's own versions of {few(pins)}")
+            loose = [*lines]
+            for line in pins:  # once only, since the project may declare the same
+                loose.remove(line)
+            self._add_libraries([*loose, *added], options)
         self._keep_libraries(environment)
 
     def _enter_venv(self) -> Path:
@@ -200,8 +216,11 @@ class PythonProject:
             for tool in ("poetry", "pdm"):
                 sources = table(package.pyproject, "tool", tool, "source")
                 words += [f"--index={each['url']}" for each in sources if "url" in each]
-        advice = "; to replace a requirement, add --with 'NAME==VERSION'"
-        self._run(words, advice + ", and to ignore the lock file, --no-lock" * bool(locked))
+        advice = (
+            "; to replace a requirement, add --with 'NAME==VERSION', to leave one out, --without "
+            "NAME, and if it needs another Python, --set verify.python=PATH"
+        )
+        self._run(words, advice + "; to ignore the lock file, add --no-lock" * bool(locked))
 
     def _as_options(self, files: Mapping[str, Sequence[str]]) -> list[str]:
         """For each of uv's options that takes a file of requirements, one with these lines."""

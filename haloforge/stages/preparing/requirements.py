@@ -16,6 +16,7 @@ from haloforge.stages.preparing.tox import tox_settings
 
 _TESTS = re.compile(r"(?:unit-?|py)?test(?:s|ing)?")
 _DEVELOPMENT = re.compile(r"dev(?:elop(?:ment)?)?|local|ci")
+_CI = re.compile("ci")
 _BASE = re.compile(r"|base|common|main")
 _CHECKERS = re.compile(r"lint\w*|check|typ(?:e|es|ing)|docs?|cover|enabler")
 _FILES = ("*requirements*.txt", "requirements/*.txt", "test*/requirements*.txt")
@@ -58,7 +59,8 @@ class Chosen:
 
 def for_tests(package: Package, python: tuple[int, ...]) -> Chosen:
     """The first of these that gives anything: tox with the extras and groups for tests, the files
-    for tests, the extras and groups for development, the files for development."""
+    for tests, the extras and groups for development, the file for CI if it has pytest, the
+    files for development."""
     tox = tox_settings(package, python)
     extras = (name for name in map(name_of, tox["extras"]) if not _CHECKERS.fullmatch(name))
     chosen = Chosen(
@@ -68,10 +70,11 @@ def for_tests(package: Package, python: tuple[int, ...]) -> Chosen:
         sources=["tox"] if tox["deps"] else [],
     )
     chosen.add_named(package, _TESTS)
+    (for_ci := Chosen()).add_files(package, _CI)
     for add, names in (
         (chosen.add_files, _TESTS),
         (chosen.add_named, _DEVELOPMENT),
-        (chosen.add_files, _DEVELOPMENT),
+        (chosen.add_files, _CI if "pytest" in map(name_of, for_ci.lines) else _DEVELOPMENT),
     ):
         if not {*map(name_of, chosen.requirements(package))} - {"poetry", "pdm", "uv", "coverage"}:
             add(package, names)

@@ -12,6 +12,8 @@ from typing import IO, Any
 
 from haloforge.errors import InputError, ResourceError
 from haloforge.files.specs import read_text
+from haloforge.verify.project.folders import Listing
+from haloforge.verify.storage.snapshots import copy_files
 
 
 def find_uv() -> str | None:
@@ -49,6 +51,16 @@ def read_toml(manifest: Path) -> dict[str, Any]:
         raise InputError(f"{manifest}: not valid TOML ({error})") from None
 
 
+def copy_project(folder: Path, target: Path, keep: Sequence[str]) -> Path:
+    """Copies the files of a project's snapshot, and those that match `keep`. Returns `target`."""
+    listing = Listing(folder, keep=keep)
+    copy_files(folder, listing.files, target)
+    for name, to in listing.links.items():
+        (target / name).parent.mkdir(parents=True, exist_ok=True)
+        (target / name).symlink_to(to)
+    return target
+
+
 def run_tool(
     argv: Sequence[str],
     manifest: Path,
@@ -66,5 +78,6 @@ def run_tool(
     except FileNotFoundError:
         raise ResourceError(f"{manifest} needs {tool}: apt-get install {tool}") from None
     if done.returncode:
+        (log or sys.stderr).write(done.stdout if tool == "npm" else "")  # pnpm reports there
         raise InputError(f"{manifest}: {tool} could not install it, as it says above{advice}")
     return done.stdout

@@ -18,10 +18,13 @@ from haloforge.verify.edits.draft import Changes, Draft, EditError, changed, che
 from haloforge.verify.judges.judgement import Judgement
 from haloforge.verify.patch.listed import NOT_FOUND, Lists
 from haloforge.verify.patch.protected import Protected
+from haloforge.verify.project.builds import BuildCache, build_cache
 from haloforge.verify.project.commands import split_variables
-from haloforge.verify.project.judge import Expected, Project, Run
+from haloforge.verify.project.judge import Expected, Project, Run, SuiteResult
 from haloforge.verify.project.pytest_setup import LISTED
 from haloforge.verify.project.runner import TestResult
+from haloforge.verify.project.typescript import type_errors
+from haloforge.verify.storage.outputs import NO_OUTPUTS, CachedOutputs
 from haloforge.verify.storage.trees import Tree, edited, file_text
 from haloforge.verify.workplaces import Workplace
 from haloforge.verify.workspace.workspace import Workspace
@@ -58,13 +61,28 @@ class PatchedProject(Project):
         super().__init__(problem, place)
 
     def _prepare(self) -> None:
-        problem = self._problem
+        problem, self._original = self._problem, self._tree
         self._tree = changed(self._tree, self._own("setup_patch", problem.setup_patch))
         self._hidden = self._own("test_patch", problem.test_patch)
         self._hidden |= {path: text.encode() for path, text in problem.hidden_files.items()}
         self._protected = Protected(problem, self._tree, self._hidden, self._place.environment)
         self._lists = Lists(problem.fail_to_pass, problem.pass_to_pass)
         self.fix = self._own("reference", self._reference)
+
+    def _trusted_tree(self) -> Tree:
+        """It lacks the `setup_patch`, so that all bugs of a project share one build cache."""
+        return changed(self._original, self._hidden)
+
+    @cached_property
+    def _own_cache(self) -> BuildCache | None:
+        tree, place = changed(self._tree, self._hidden), self._place
+        if not (warming := self._runner.incremental(self._arguments, tree, place)):
+            return None
+        variables, _ = split_variables(self._problem.test_command)
+        return build_cache(warming, place, self.version, variables, base=self._shared_outputs)
+
+    def _cached_outputs(self, tree: Tree) -> CachedOutputs:
+        return self._own_cache.outputs_for(tree) if self._own_cache else self._shared_outputs(tree)
 
     def _own(self, field: str, edits: str | None) -> Changes:
         try:
@@ -102,6 +120,7 @@ class PatchedProject(Project):
             limits,
             memory_mb=max(limits.memory_mb, tests.memory_mb),
             processes=max(limits.processes, tests.processes),
+            file_mb=limits.file_mb + self._runner.build_mb,
             spare_addresses_mb=tests.spare_addresses_mb,
             loopback=tests.loopback,
             shared_memory=tests.shared_memory,
@@ -116,6 +135,7 @@ class PatchedProject(Project):
             beside=shell.files,
             executable=shell.executable,
             tracked=[path for path in self._tree if path in tree],
+            outputs=self._shared_outputs(tree) if self._runner.shares_cache else NO_OUTPUTS,
         )
         workspace.variables |= split_variables(self._problem.test_command)[0]
         with ExitStack() as failed:
@@ -157,12 +177,27 @@ class PatchedProject(Project):
         if not self.fix and (name := self._lacking(run, changed(self._tree, self._hidden))):
             raise ProblemFaultError(f"{AT_FAULT}tests import {name}, which the environment lacks")
         whole_ms = baseline.run_ms or 0.0
-        if lists.names and whole_ms > max(SLOW_MS, run.result.wall_ms / _EARLY_SHARE):
+        is_narrow = lists.names and self._runner.skips_unlisted
+        if is_narrow and whole_ms > max(SLOW_MS, run.result.wall_ms / _EARLY_SHARE):
             alone = self._run(self.fix, lists)  # a test may depend on those before it
             return baseline._replace(fails_early=not alone.named("failed"))
         if self.fix or lists.names or not self._runner.runs_once:
             return baseline
         return Baseline(present=[t.name.partition("[")[0] for t in run.tests.values() if t.name])
+
+    def tried(self, changes: Changes) -> tuple[Run, SuiteResult]:
+        """One run with changes that are no completion's, and its result. It is not checked for
+        forgery, and skipped tests do not count."""
+        run = self._run(changes, replace(self._lists, required=()))
+        return run, self._outcome(run, [*run.named("passed"), *run.named("failed")])
+
+    def type_errors(self, changes: Changes) -> int:
+        """The number of errors that TypeScript's compiler finds with these changes."""
+        return type_errors(changed(self._tree, changes), self._place)
+
+    def prove(self, changes: Changes) -> Judgement:
+        """Raises ProblemFaultError unless these changes would pass as a reference."""
+        return self._proven(partial(self._run, changes, replace(self._lists, required=())))[0]
 
     def judge_changes(self, changes: Changes, baseline: Baseline = NO_BASELINE) -> Judgement:
         """Runs the tests with these changes, of which there may be none."""

@@ -17,12 +17,14 @@ _TESTS = re.compile(
     r"|(?:^|/)(?:test_[^/]*|tests?\.\w+|Test[A-Z][^/]*\.java)$"
     r"|(?:[._-](?:tests?|spec)\.\w+|Tests?\.java)$"
 )
+_TEST_PROGRAM = re.compile(r"(?i)test.*\.(?:c|cc|cpp|cxx)$")
+_CASES = re.compile(rb"\b(?:main|TEST\w*|SCENARIO)\s*\(")
 _HOOK = re.compile(
     r"conftest(?:\.py)?|(?:site|user)customize(?:\.py)?|__pycache__|pyvenv\.cfg"
     r"|.*\.(?i:pth|pyc|so|egg|egg-link|(?:dist|egg)-info|cmake|jar|class)"
     r"|package\.json|node_modules|\.babelrc.*|[jt]sconfig.*\.json|setupTests\..*"
-    r"|(?:jest|vitest|vite|babel)[.-](?:config|setup|workspace)\..*"
-    r"|Cargo\.(?:toml|lock)|\.cargo|go\.(?:mod|work)|CMakeLists\.txt"
+    r"|(?:jest|vitest|vite|babel)[.-](?:config|setup|workspace)\..*|\.mocharc.*"
+    r"|Cargo\.(?:toml|lock)|\.cargo|go\.(?:mod|sum|work)|CMakeLists\.txt"
     r"|junit-platform\.properties|META-INF"
 )
 """Matches the name of a file or folder that a test runner or an interpreter loads by itself."""
@@ -31,6 +33,24 @@ _HOOK = re.compile(
 def is_test(path: str) -> bool:
     """Whether a path looks like that of a test, or of its data."""
     return _TESTS.search(path) is not None
+
+
+def holds_tests(path: str, content: bytes | str | None) -> bool:
+    """As `is_test`, but it also knows a C or C++ program with a name such as xmltest.cpp."""
+    is_program = (
+        _TEST_PROGRAM.search(path) and isinstance(content, bytes) and _CASES.search(content)
+    )
+    return is_test(path) or bool(is_program)
+
+
+def may_hold_tests(path: str) -> bool:
+    """Whether `holds_tests` is true for some content."""
+    return is_test(path) or _TEST_PROGRAM.search(path) is not None
+
+
+def is_hook(path: str) -> bool:
+    """Whether a test runner or an interpreter loads this file by itself."""
+    return any(_HOOK.fullmatch(part) or part in CONFIGURATION for part in path.split("/"))
 
 
 class Protected:
@@ -54,12 +74,13 @@ class Protected:
             return True
         if parts[0] in (REQUEST, BUNDLE) or (path[0] == "." and path not in self._sources):
             return True  # tools and the judge keep their own files under such names
-        if any(_HOOK.fullmatch(p) or p in CONFIGURATION for p in parts):
+        if is_hook(path):
             return True
         if path in self._sources:  # a library may have a package that is named `testing`
             return False
         is_build = parts[-1] == "build.rs" and f"{path[:-8]}Cargo.toml" in self._tree
-        return is_test(path) or is_build or path in self._named or self._shadows_a_library(path)
+        is_tested = holds_tests(path, self._tree.get(path)) or path in self._named
+        return is_tested or is_build or self._shadows_a_library(path)
 
     def _shadows_a_library(self, path: str) -> bool:
         """A new `pytest.py` or `pdb/__init__.py` would be imported in place of the real one."""

@@ -1,41 +1,80 @@
-"""`cargo test`. Cargo builds only the project's own crates; rustc gets the others, which are
-compiled already, from the environment."""
+"""`cargo test`. Cargo resolves a project's dependencies among the crates of its environment."""
 
+import functools
+import itertools
 import json
 import re
-import tomllib
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
 from pathlib import Path
-from typing import Any
 
-from haloforge.errors import ProblemFaultError, ResourceError, unrunnable
+from haloforge.errors import ResourceError
 from haloforge.languages.rust import LINKER, OWN_TESTS, RUST
 from haloforge.sandbox.places import Places
 from haloforge.sandbox.process import RunResult
+from haloforge.verify.project import cargo_manifests
+from haloforge.verify.project.cargo_manifests import is_local as is_local
+from haloforge.verify.project.cargo_manifests import toml_text as toml_text
 from haloforge.verify.project.runner import (
     OWN,
     Launch,
     Runner,
     TestResult,
+    Warming,
+    build_jobs,
     in_shell,
     inserted,
+    json_lines,
+    split_options,
 )
-from haloforge.verify.storage.trees import Tree, file_text
+from haloforge.verify.project.warming import cargo as warming
+from haloforge.verify.project.warming import rustc as rustc_warming
+from haloforge.verify.storage.trees import Tree, edited, file_digests, file_text
+from haloforge.verify.toolchains.environment import CRATES
 from haloforge.verify.workplaces import Workplace
 
-_KINDS = ("dependencies", "dev-dependencies", "build-dependencies")
+LOCK, SOURCES = "Cargo.lock", "sources.json"
+"""The files of an environment beside its crates."""
 _TEST = re.compile(r"#\s*\[\s*(?:\w+::)*test\b[^{;]{0,600}\{")
-_RESULT = re.compile(r"^test (\S+)(?: - should panic)? \.\.\. (\w*)", re.M)
-_OUTPUT = re.compile(r"^---- (\S+) stdout ----$", re.M)
+_NAME = r"(\S+ - [^\n]{0,300}?\(line \d+\)|\S+)"
+_RESULT = re.compile(rf"^test {_NAME}(?: - [a-z ]{{1,20}})? \.\.\. ", re.M)
+_SUMMARY = re.compile(r"^(?:failures|successes|test result):", re.M)
+_STATUS = re.compile(r"(?:\A(ignored)\b.*|(ok))\s*\Z", re.S)
+_OUTPUT = re.compile(r"^---- (.+) stdout ----$", re.M)
+_RUNNING = re.compile(r"^ +(?:Running [^\n]*?\(?(target/[^\s)]+)\)?|Doc-tests \S+)$", re.M)
+_FENCE = re.compile(r"(?m)^([ \t]*//[/!][ \t]*```+).*")
+_TARGET_FLAGS = ("--lib", "--bins", "--tests", "--doc", "--examples", "--benches", "--all-targets")
+_TARGET_OPTIONS = ("--bin", "--test", "--example", "--bench")
+_PACKAGE_FLAGS, _PACKAGE_OPTIONS = ("--workspace", "--all"), ("-p", "--package", "--exclude")
+_LEFT_OUT = {"--offline", "--no-fail-fast", "--locked", "--frozen", "-q", "--quiet", "--nocapture"}
+"""Options that are given anyway, forbid changes to the lock file, or change the report."""
+_TOKEN_FILE = ".haloforge-end"
+_VARIABLES = {
+    "HALOFORGE_END": f"./{_TOKEN_FILE}",
+    "CARGO_HOME": f"./{OWN}/cargo",
+    "CARGO_TARGET_DIR": "./target",
+    "CARGO_BUILD_JOBS": "1",
+    "CARGO_PROFILE_DEV_DEBUG": "false",
+    "CARGO_PROFILE_TEST_DEBUG": "false",
+    "RUST_TEST_THREADS": "1",
+}
+_PROGRESS = re.compile(r'\{"reason":| +(?:Compiling|Finished|Locking|Adding) ')
+_SUITES = "--message-format=json-render-diagnostics"
+# The token is read when a test ends, so the compiled tests are the same in every run. It is one
+# line, so that messages have the right line numbers.
 _END = """
+extern crate std as haloforge_std;
 struct HaloforgeEnd;
 impl Drop for HaloforgeEnd { fn drop(&mut self) {
-    let fails = |check: fn()| ::std::panic::catch_unwind(check).is_err();
-    if !::std::thread::panicking() && fails(|| assert!(false)) && fails(|| assert_eq!(1, 2))
-        && fails(|| assert_ne!(1, 1)) { ::std::panic!("%s") }
+    let fails = |check: fn()| haloforge_std::panic::catch_unwind(check).is_err();
+    if !haloforge_std::thread::panicking() && fails(|| assert!(false))
+        && fails(|| assert_eq!(1, 2)) && fails(|| assert_ne!(1, 1)) {
+        let token = haloforge_std::fs::read(env!("HALOFORGE_END")).unwrap_or_default();
+        let _ = haloforge_std::io::Write::write_all(&mut haloforge_std::io::stdout(), &token);
+    }
 } }
 let _haloforge_end = HaloforgeEnd;
-"""
+""".replace("\n", " ")
 # Without namespaces no mode can be changed, so the linker's output goes into a copy of a program.
 _LINK = b"""#!/bin/sh
 cc "$@" || exit
@@ -46,6 +85,9 @@ mv "$2" "$2.linked" && cp /bin/sh "$2" && cat "$2.linked" > "$2" && rm "$2.linke
 
 class Cargo(Runner):
     name, language = "cargo test", "rust"
+    compilations, build_mb, least_threads = 3, 1024, 128
+    runs_once, marks_every_test = True, False
+    naming_suites = (_SUITES,)
     build_failure = re.compile(r"^error: could not compile", re.M)
     assertion = re.compile("assert")
 
@@ -62,72 +104,127 @@ class Cargo(Runner):
         place: Workplace,
         token: str,
     ) -> Launch:
-        crates = place.environment.record.crates if place.environment else {}
-        tree = {name: text for name, text in tree.items() if Path(name).name != "Cargo.lock"}
-        for name in [name for name in tree if Path(name).name == "Cargo.toml"]:
-            tree[name] = _with_own_crates(name, tree, crates).encode()
-        flags = [*LINKER.split(), *(place.environment.rust_flags if place.environment else ())]
-        if not place.sandbox.guards.namespaces:
-            tree[f"{OWN}/cc"] = _LINK
-            flags.append(f"-Clinker=./{OWN}/cc")
-        cargo = cargo_of(place.sandbox.places)
-        rustc = str(cargo.with_name("rustc"))
-        variables = {
-            "RUSTC": rustc,
-            "CARGO_ENCODED_RUSTFLAGS": "\x1f".join(
-                [*flags, "-Ccodegen-units=1", "-Cstrip=symbols"]
-            ),
-            "CARGO_BUILD_JOBS": "1",
-            "CARGO_INCREMENTAL": "0",
-            "CARGO_PROFILE_DEV_DEBUG": "false",
-            "CARGO_PROFILE_TEST_DEBUG": "false",
-            "RUST_TEST_THREADS": "1",
-        }
-        given = [word for word in arguments if word not in _LEFT_OUT]
-        command = [str(cargo), "test", "--offline", "--no-fail-fast", *given]
-        return Launch(in_shell(*map("=".join, variables.items()), *command), tree, rustc)
+        _, given = split_options(arguments, _LEFT_OUT, ["--test-threads"])
+        command = [str(cargo_of(place.sandbox.places)), "test", "--no-fail-fast", *given]
+        # Cargo names each test program on standard error, and that reports on standard output.
+        merged = ("/bin/sh", "-c", 'exec "$@" 2>&1', "cargo")
+        setting = _setting(self._with_marks(tree), place)
+        files = {**setting.files, _TOKEN_FILE: token.encode()}
+        return replace(setting, argv=in_shell(*setting.argv, *merged, *command), files=files)
+
+    def warming(
+        self, arguments: Sequence[str], tree: Tree, solution_files: Sequence[str], place: Workplace
+    ) -> Warming | None:
+        manifests = cargo_manifests.manifests_in(tree)
+        if len(manifests) < 2 and not any(b"dependencies" in _bytes(tree, p) for p in manifests):
+            return None
+        given = (word for word in _before_dashes(arguments) if word not in (*_LEFT_OUT, _SUITES))
+        _, options = split_options([*given], _TARGET_FLAGS, _TARGET_OPTIONS)
+        cargo, setting = (
+            str(cargo_of(place.sandbox.places)),
+            _setting(self._with_marks(tree), place),
+        )
+        return Warming(
+            key=[options, repr({path: tree[path] for path in manifests})],
+            module=warming,
+            arguments={
+                "build": [cargo, "test", "--no-run", "--tests", f"--jobs={build_jobs()}", *options],
+                "metadata": [cargo, "metadata", "--format-version=1", "--all-features"],
+                "sources": [*tree],
+            },
+            launch=setting,
+        )
+
+    def incremental(self, arguments: Sequence[str], tree: Tree, place: Workplace) -> Warming | None:
+        if not place.sandbox.guards.namespaces:  # rustc starts again in another folder
+            return None
+        _, options = split_options(_before_dashes(arguments), {*_LEFT_OUT, _SUITES, "--doc"})
+        build = [str(cargo_of(place.sandbox.places)), "test", "--no-run", *options]
+        setting = _setting(self._with_marks(tree), place)
+        key = [options, sorted(file_digests(tree).items())]
+        return Warming(key, rustc_warming, {"build": build}, setting)
+
+    def shell(self, tree: Tree, place: Workplace) -> Launch:
+        """Its tests have no marks, and its lock file is in the project."""
+        setting = _setting(tree, place)
+        return replace(super().shell(tree, place), tree={**setting.tree, **setting.files})
+
+    def only(self, arguments: Sequence[str], suites: Collection[str]) -> list[str]:
+        given = _before_dashes(arguments)
+        flags, options = (*_TARGET_FLAGS, *_PACKAGE_FLAGS), (*_TARGET_OPTIONS, *_PACKAGE_OPTIONS)
+        _, kept = split_options(given, flags, options)
+        chosen = sorted({word for suite in suites for word in suite.split()})
+        return [*kept, *chosen, *arguments[len(given) :]]
+
+    def errors(self, result: RunResult) -> str:
+        lines = result.stdout.decode(errors="replace").split("\n")
+        kept = "\n".join(line for line in lines if not _PROGRESS.match(line)).strip()
+        # Warnings may come first, and would fill the diagnostics.
+        return kept[max(0, f"\n{kept}".find("\nerror")) :] or super().errors(result)
 
     def read(self, result: RunResult) -> Iterator[TestResult]:
-        text = result.stdout.decode(errors="replace")
-        _, *parts = _OUTPUT.split(text)
-        messages = dict(zip(parts[::2], parts[1::2], strict=True))
-        for name, word in _RESULT.findall(text):
-            status = {"ok": "passed", "ignored": "skipped"}.get(word, "failed")
-            yield TestResult.of(name, status, messages.get(name, "").partition("\nfailures:")[0])
+        suites = dict(_suites(result.stdout))
+        first, *parts = _RUNNING.split(result.stdout.decode(errors="replace"))
+        for program, text in [("", first), *zip(parts[::2], parts[1::2], strict=True)]:
+            _, *outputs = _OUTPUT.split(text)
+            messages = dict(zip(outputs[::2], outputs[1::2], strict=True))
+            _, *results = _RESULT.split(_SUMMARY.split(text)[0])
+            for name, printed in zip(results[::2], results[1::2], strict=True):
+                # The token comes before the status, and so does what child processes print.
+                ending = _STATUS.search(printed if printed.startswith("ignored") else printed[-99:])
+                failure = messages.get(name, "").partition("\nfailures:")[0]
+                yield TestResult.of(
+                    name=re.sub(r" *\(line \d+\)", "", name),  # an edit moves the doctests
+                    status=("skipped" if ending[1] else "passed") if ending else "failed",
+                    message=printed if ending else failure,
+                    suite=suites.get(Path(program or "").name, ""),
+                )
+
+    def _with_marks(self, tree: Tree) -> Tree:
+        with_tests = {
+            p: c for p, c in tree.items() if p.endswith(".rs") and b"test" in _bytes(tree, p)
+        }
+        return tree | edited(with_tests, lambda _, text: _marked(text))
 
     def marked(self, path: str, text: str, token: str) -> str:
-        if not path.endswith(".rs"):
-            return text
-        bare = RUST.masked(text)
-        # The attribute may stand before that of the test, too.
-        starts = [
-            test.end()
-            for test in _TEST.finditer(bare)
-            if "should_panic" not in bare[bare.rfind("}", 0, test.start()) + 1 : test.end()]
-        ]
-        return inserted(text, [(start, _END % token) for start in starts])
+        return _marked(text) if path.endswith(".rs") else text
 
     def unskipped(self, path: str, text: str) -> str:
         return RUST.replaced(text, r"#\[ignore\b[^\]]*\]", "") if path.endswith(".rs") else text
 
     def without_tests(self, code: str) -> str:
+        opens = itertools.cycle((True, False))
+        code = _FENCE.sub(lambda fence: fence[1] + "text" * next(opens), code)
         return RUST.without(code, OWN_TESTS)
 
     def with_tests_of(
         self, path: str, text: str, original: Tree, arguments: Sequence[str], place: Workplace
     ) -> str:
-        def tests_in(code: str) -> list[str]:
-            return [code[head.start() : end] for head, end in RUST.blocks(code, OWN_TESTS)]
-
-        if not path.endswith(".rs") or tests_in(text) == (
-            own := tests_in(file_text(original, path))
-        ):
-            return text
-        return "\n".join([self.without_tests(text), *own, ""])
+        return with_tests_from(text, file_text(original, path)) if path.endswith(".rs") else text
 
 
-_LEFT_OUT = {"--offline", "--no-fail-fast", "--locked", "--frozen", "-q", "--quiet", "--nocapture"}
-"""Options that are given anyway, need a lock file, or change the form of the report."""
+@functools.lru_cache(maxsize=1024)
+def _marked(text: str) -> str:
+    bare = RUST.masked(text)
+    # The attribute may stand before that of the test, too.
+    starts = [
+        test.end()
+        for test in _TEST.finditer(bare)
+        if "should_panic" not in bare[bare.rfind("}", 0, test.start()) + 1 : test.end()]
+    ]
+    return inserted(text, [(start, _END) for start in starts])
+
+
+def with_tests_from(text: str, other: str) -> str:
+    """Rust code with the tests that `other` holds, in place of its own."""
+
+    def spans(code: str) -> list[tuple[int, int]]:
+        return [(head.start(), end) for head, end in RUST.blocks(code, OWN_TESTS)]
+
+    own, wanted = spans(text), [other[start:end] for start, end in spans(other)]
+    if [text[start:end] for start, end in own] == wanted:
+        return text
+    return "\n\n".join([RUST.without(text, OWN_TESTS).rstrip(), *wanted]) + "\n"
 
 
 def cargo_of(places: Places) -> Path:
@@ -142,53 +239,65 @@ def cargo_of(places: Places) -> Path:
     return rustc.with_name("cargo")
 
 
-def is_local(dependency: Any) -> bool:
-    """Whether a dependency in a Cargo.toml is one of the project's own crates."""
-    return isinstance(dependency, dict) and "path" in dependency
+def _setting(tree: Tree, place: Workplace) -> Launch:
+    """The variables and files with which Cargo works offline. Raises ProblemFaultError if the
+    project needs crates, and its environment has none."""
+    environment, sandbox = place.environment, place.sandbox
+    cargo_manifests.parsed("Cargo.toml", tree)
+    flags = [*LINKER.split(), "-Cstrip=symbols"]
+    settings: dict[str, object] = {"net": {"offline": True}}
+    lock = _bytes(tree, LOCK)
+    if environment and environment.has(CRATES):
+        folder = environment.folder / CRATES
+        sources = json.loads((folder / SOURCES).read_bytes())
+        sources["vendored-sources"] = {"directory": str(folder / "vendor")}
+        settings["source"], lock = sources, (folder / LOCK).read_bytes()
+        cargo_manifests.require_crates(tree, lock)
+    elif environment and environment.record.crates:
+        tree, lock = cargo_manifests.with_compiled_crates(tree, environment.record.crates), b""
+        flags += environment.rust_flags
+    else:
+        cargo_manifests.require_crates(tree)
+    rustc = cargo_of(sandbox.places).with_name("rustc")
+    variables = {**_VARIABLES, "RUSTC": str(rustc)}
+    if not rustc.is_relative_to("/usr"):  # without a real /proc, it cannot find its libraries
+        variables["LD_LIBRARY_PATH"] = str(rustc.parents[1] / "lib")
+    tree = {path: content for path, content in tree.items() if path != LOCK}
+    if not sandbox.guards.namespaces:
+        tree[f"{OWN}/haloforge-cc"] = _LINK
+        flags.append("-Clinker=haloforge-cc")
+        variables["PATH"] = f"./{OWN}:{sandbox.places.path(sandbox.programs())}"
+    # Cargo adds the project's own flags to these, which it would not do for a variable.
+    rustdoc = str(rustc.with_name("rustdoc"))
+    settings["build"] = {"rustflags": flags, "rustdocflags": flags, "rustdoc": rustdoc}
+    tree[f"{OWN}/cargo/config.toml"] = toml_text(settings).encode()
+    files = {LOCK: lock} if lock else {}
+    return Launch([*map("=".join, variables.items())], tree, str(rustc), files)
 
 
-def toml_text(tables: Mapping[str, Any]) -> str:
-    """TOML with one line for each of `tables`."""
-
-    def value(item: Any) -> str:
-        if isinstance(item, dict):
-            return "{" + ", ".join(f"{value(key)} = {value(v)}" for key, v in item.items()) + "}"
-        if isinstance(item, list):
-            return f"[{', '.join(map(value, item))}]"
-        return json.dumps(item, ensure_ascii=False, default=str)
-
-    return "".join(f"{value(key)} = {value(item)}\n" for key, item in tables.items())
-
-
-def _with_own_crates(path: str, tree: Tree, crates: Mapping[str, str]) -> str:
-    """A manifest without the dependencies that the environment has compiled, and without doctests,
-    which a completion would write itself. Raises ProblemFaultError for a missing crate."""
-    manifest = _parsed(path, tree)
-    shared = _parsed("Cargo.toml", tree).get("workspace", {}).get("dependencies", {})
-    removed = set()
-    for table in (manifest, manifest.get("workspace", {}), *manifest.get("target", {}).values()):
-        for kind in filter(table.__contains__, _KINDS):
-            for name, spec in list(table[kind].items()):
-                if is_local(spec) or is_local(shared.get(name)):
-                    continue
-                if table is manifest and name.replace("-", "_") not in crates:
-                    advice = f"run `halo-forge env prepare NAME {path}` and name that environment"
-                    raise ProblemFaultError(unrunnable(f"they need the crate {name}; {advice}"))
-                removed.add(name)
-                del table[kind][name]
-    features = manifest.get("features", {})
-    for name, needs in features.items():
-        features[name] = [
-            each for each in needs if re.sub(r"^dep:|\??/.*", "", each) not in removed
-        ]
-    if "lib" in manifest or str(Path(path).parent / "src/lib.rs") in tree:
-        manifest["lib"] = {**manifest.get("lib", {}), "doctest": False}
-    return toml_text(manifest)
+def _suites(output: bytes) -> Iterator[tuple[str, str]]:
+    """The name of each test program, and the arguments that select it."""
+    for message in json_lines(output, dict):
+        try:
+            program, target, package = (message[k] for k in ("executable", "target", "package_id"))
+            kind = target["kind"][0]
+            chosen = f"--{kind}={target['name']}" if f"--{kind}" in _TARGET_OPTIONS else "--lib"
+            yield Path(program).name, f"--package={_package_name(package)} {chosen}"
+        except (LookupError, TypeError, AttributeError):  # it is about something else
+            continue
 
 
-def _parsed(path: str, tree: Tree) -> dict[str, Any]:
-    content = tree.get(path, b"")
-    try:
-        return tomllib.loads(content.decode("utf-8-sig") if isinstance(content, bytes) else "")
-    except ValueError as error:
-        raise ProblemFaultError(unrunnable(f"{path} is not valid TOML ({error})")) from None
+def _package_name(package_id: str) -> str:
+    """An id is `NAME VERSION (URL)`, `URL#NAME@VERSION`, or `URL/NAME#VERSION`."""
+    url, _, fragment = package_id.partition(" ")[0].partition("#")
+    return fragment.partition("@")[0] if "@" in fragment else url.rpartition("/")[2]
+
+
+def _before_dashes(arguments: Sequence[str]) -> list[str]:
+    """Cargo's own arguments. The others are for the test programs."""
+    return [*itertools.takewhile(lambda word: word != "--", arguments)]
+
+
+def _bytes(tree: Tree, path: str) -> bytes:
+    content = tree.get(path)
+    return content if isinstance(content, bytes) else b""

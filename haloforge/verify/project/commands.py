@@ -11,12 +11,15 @@ from haloforge.verify.project.cargo import Cargo
 from haloforge.verify.project.ctest import CTest
 from haloforge.verify.project.go import GoTest
 from haloforge.verify.project.junit import JUnit
-from haloforge.verify.project.node import Jest, NodeTest, Vitest
+from haloforge.verify.project.node import Jest, Mocha, NodeTest, Vitest
 from haloforge.verify.project.python import Pytest, Unittest
 from haloforge.verify.project.runner import Runner
 from haloforge.verify.storage.trees import Tree
 
-RUNNERS = (Pytest(), Unittest(), Cargo(), GoTest(), JUnit(), NodeTest(), Jest(), Vitest(), CTest())
+RUNNERS = (
+    *(Pytest(), Unittest(), Cargo(), GoTest(), JUnit()),
+    *(NodeTest(), Jest(), Vitest(), Mocha(), CTest()),
+)
 _LAUNCHERS = re.compile(r"(?:python[\d.]* -m|npx|uv run) ")
 
 

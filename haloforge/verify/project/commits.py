@@ -9,8 +9,8 @@ from pathlib import Path
 
 from haloforge.errors import InputError, ResourceError
 from haloforge.schema import digest, is_inside
-from haloforge.verify.project.archives import add_links
-from haloforge.verify.project.folders import MAX_FILES, MAX_MB
+from haloforge.verify.project.archives import add_links, is_archive
+from haloforge.verify.project.folders import MAX_FILES, MAX_MB, archive_snapshot
 from haloforge.verify.storage.shared_files import link, shared_folder, store
 from haloforge.verify.storage.snapshots import PROJECTS, is_snapshot, snapshot
 
@@ -18,9 +18,12 @@ _LINK_MODE = "120000"
 
 
 def commit_snapshot(repository: str, commit: str) -> Path:
-    """Raises InputError if the repository lacks the commit, or its files exceed the limits."""
+    """`repository` may be an archive of a bare one. Raises InputError if it lacks the commit, or
+    its files exceed the limits."""
     if is_snapshot(repository):
         return Path(repository)
+    if is_archive(repository) and not Path(repository).is_dir():
+        repository = str(archive_snapshot(repository))
     commit = commit_id(repository, commit)
     return snapshot(PROJECTS, digest(commit), functools.partial(_write, repository, commit))
 
@@ -40,7 +43,7 @@ def _resolve(repository: str, name: str) -> str:
     if not is_repository(Path(repository)):
         raise InputError(f"{repository}: expected the top folder of a Git repository")
     asked = f"{name}^{{commit}}\n".encode(errors="replace")
-    answer = _git(repository, "cat-file", "--batch-check", given=asked).split()
+    answer = run_git(repository, "cat-file", "--batch-check", given=asked).split()
     if len(answer) != 3 or answer[1] != b"commit":
         raise InputError(
             f"{repository} has no commit {name!r}; run `git fetch` there, with `--unshallow` if "
@@ -51,7 +54,7 @@ def _resolve(repository: str, name: str) -> str:
 
 def _write(repository: str, commit: str, folder: Path) -> None:
     blobs, size, shared = {}, 0, shared_folder()
-    for entry in os.fsdecode(_git(repository, "ls-tree", "-rlz", commit)).split("\0")[:-1]:
+    for entry in os.fsdecode(run_git(repository, "ls-tree", "-rlz", commit)).split("\0")[:-1]:
         about, _, path = entry.partition("\t")
         mode, kind, blob, length = about.split()
         if kind == "blob" and is_inside(path):  # a submodule is left out
@@ -62,7 +65,9 @@ def _write(repository: str, commit: str, folder: Path) -> None:
     if len(blobs) > MAX_FILES or size > MAX_MB * 2**20:
         raise InputError(f"{repository}: a project may have {MAX_FILES:,} files and {MAX_MB} MB")
     missing = sorted({blob for _, blob in blobs.values() if not (shared / blob).exists()})
-    stream = io.BytesIO(_git(repository, "cat-file", "--batch", given="\n".join(missing).encode()))
+    stream = io.BytesIO(
+        run_git(repository, "cat-file", "--batch", given="\n".join(missing).encode())
+    )
     for blob in missing:
         store(shared / blob, stream.read(int(stream.readline().split()[2]) + 1)[:-1])
     links = {}
@@ -75,7 +80,7 @@ def _write(repository: str, commit: str, folder: Path) -> None:
     add_links(folder.resolve(), links)
 
 
-def _git(repository: str, *words: str, given: bytes = b"") -> bytes:
+def run_git(repository: str, *words: str, given: bytes = b"") -> bytes:
     try:
         done = subprocess.run(["git", "-C", repository, *words], input=given, capture_output=True)
     except FileNotFoundError:

@@ -1,70 +1,67 @@
 """CMake and CTest, with any test framework for C or C++."""
 
 import re
-from collections.abc import Iterator, Sequence
-from pathlib import PurePosixPath
+import shlex
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path, PurePosixPath
+from xml.etree import ElementTree
 
 from haloforge.errors import ResourceError
 from haloforge.languages import LANGUAGES
 from haloforge.sandbox.process import RunResult
+from haloforge.verify.project.cases import cases_of
 from haloforge.verify.project.junit import cases_in
-from haloforge.verify.project.runner import OWN, Launch, Runner, TestResult, in_shell
-from haloforge.verify.storage.trees import Tree, file_text
+from haloforge.verify.project.runner import (
+    OWN,
+    Launch,
+    Runner,
+    TestResult,
+    Warming,
+    build_jobs,
+    in_shell,
+    json_lines,
+    split_options,
+)
+from haloforge.verify.project.warming import cmake as warming
+from haloforge.verify.project.warming.main import LISTING
+from haloforge.verify.storage.trees import Tree, file_digests, file_text
 from haloforge.verify.workplaces import Workplace
 
-# Linked into each program. A test that exits early, or whose failure is hidden, prints no token.
-_END = """
-#include <stdio.h>
-int __real_main(int, char **, char **);
-int __wrap_main(int count, char **words, char **variables) {
-    int status = __real_main(count, words, variables);
-    if (!status) { fflush(stdout); fputs("%s\\n", stderr); }
-    return status;
-}
-"""
-_TARGETS = b"""
-include_guard(GLOBAL)
-enable_testing()
-function(haloforge_finish)
-  set(folders ${CMAKE_SOURCE_DIR})
-  add_custom_target(haloforge_programs)
-  while(folders)
-    list(POP_FRONT folders folder)
-    get_directory_property(inner DIRECTORY ${folder} SUBDIRECTORIES)
-    get_directory_property(targets DIRECTORY ${folder} BUILDSYSTEM_TARGETS)
-    get_directory_property(added DIRECTORY ${folder} TESTS)
-    get_directory_property(discovered DIRECTORY ${folder} TEST_INCLUDE_FILES)
-    list(APPEND folders ${inner})
-    list(APPEND haloforge_tests ${added} ${discovered})
-    foreach(target ${targets})
-      get_target_property(kind ${target} TYPE)
-      if(kind STREQUAL EXECUTABLE)
-        list(APPEND haloforge_programs ${target})
-        set_property(TARGET ${target} APPEND PROPERTY LINK_OPTIONS
-                     -Wl,--wrap=main $ENV{TMPDIR}/end.o)
-        add_dependencies(haloforge_programs ${target})
-      endif()
-    endforeach()
-  endwhile()
-  if(NOT haloforge_tests)
-    foreach(target ${haloforge_programs})
-      add_test(NAME ${target} COMMAND ${target})
-    endforeach()
-  endif()
-endfunction()
-cmake_language(DEFER DIRECTORY ${CMAKE_SOURCE_DIR} CALL haloforge_finish)
-"""
+_END = Path(__file__).with_name("ctest_end.c").read_bytes()
+_TARGETS = Path(__file__).with_name("ctest_targets.cmake").read_bytes()
 # Exercism's projects take their name from their folder, so the sources are reached by a link.
-_SCRIPT = f"""
-{{
-  cc -fPIC -c .end.c -o "$TMPDIR/end.o" && rm .end.c && ln -s "$PWD" "$TMPDIR/$0" &&
+_CONFIGURE = f"""
+cc -fPIC -c .end.c -o "$TMPDIR/end.o" && rm .end.c && ln -s "$PWD" "$TMPDIR/$0" && {{
+  [ -f .build/CMakeCache.txt ] ||
   xargs -0 cmake -S "$TMPDIR/$0" -B .build -DCMAKE_PROJECT_INCLUDE="$PWD/{OWN}/targets.cmake" \\
-    -Wno-dev -Wno-deprecated < {OWN}/options && cmake --build .build --target haloforge_programs
-}} > /dev/null || {{ echo "the build failed" >&2; exit 1; }}
-ctest "$@" --test-dir .build --output-junit report.xml --test-output-size-passed 10000000 >&2
+    -Wno-dev -Wno-deprecated < {OWN}/options
+}}"""
+# A program that is excluded from `all` is built if a test needs it. Without targets that were
+# asked for, this prints those to build.
+_NEEDED = """
+echo haloforge_programs
+tests=$(find .build -name CTestTestfile.cmake -exec cat {} +)
+while read -r target path; do
+  case $tests in *"$path\\""* | *"/$target"[-_[]*include*) echo "$target"; esac
+done < .build/haloforge_programs
+"""
+_SCRIPT = """
+{ %(configure)s && cmake --build .build --target %(targets)s; } > /dev/null ||
+  { echo "the build failed" >&2; exit 1; }
+%(variables)s ctest "$@" --test-dir .build --output-junit report.xml \\
+  --test-output-size-passed 10000000 --test-output-size-failed 10000000 >&2
 status=$?
+%(programs)s
 cat .build/report.xml && exit $status
 """
+_PROGRAMS = r"""
+ctest --test-dir .build --show-only=json-v1 | tr -d '\n'; echo
+cat .build/haloforge_programs"""
+_NAMED_BY_FOLDER = re.compile(r"get_filename_component\([^)]*SOURCE_DIR[^)]*\bNAME\b")
+_BUILD_TARGET, _MAX_SELECTED = "--build-target", 40
+_SUITES = "--name-programs"
 _ALL_TESTS = "EXERCISM_RUN_ALL_TESTS"
 _CONDITION = re.compile(rf"(?m)^#\s*if(?:def|\s+defined)[ (]*{_ALL_TESTS}\b.*")
 _DISABLED = re.compile(r"(?<=[(, ])DISABLED_(?=\w+\s*[,)])")
@@ -76,7 +73,8 @@ _NO_ASSERTIONS = re.compile(
 
 class CTest(Runner):
     name, language = "ctest", "cpp"
-    runs_once, compilations = True, 6
+    runs_once, compilations, build_mb, shares_cache = True, 6, 1024, False
+    naming_suites, marks_suites = (_SUITES,), True
     build_failure = re.compile(r"^the build failed$", re.M)
     assertion = re.compile(r"\AFailed|Assertion")
 
@@ -94,24 +92,55 @@ class CTest(Runner):
         place: Workplace,
         token: str,
     ) -> Launch:
-        options = [word for word in arguments if re.match(r"-D\w.*=", word)]
-        others = [word for word in arguments if word not in options]
-        if not place.sandbox.guards.namespaces:  # ld could not make its output executable
-            options.append("-DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=gold")
-        own = {f"{OWN}/targets.cmake": _TARGETS, f"{OWN}/options": "\0".join(options).encode()}
-        name = PurePosixPath(min(solution_files, default="project")).stem
-        command = in_shell("/bin/sh", "-c", _SCRIPT, name, *others)
-        return Launch(command, {**tree, **own}, files={".end.c": (_END % token).encode()})
+        own, others = split_options(arguments, [_SUITES], [_BUILD_TARGET])
+        words = (word.rpartition("=")[2] for word in own)
+        targets = [word for word in words if word not in (_SUITES, _BUILD_TARGET)]
+        # A report in XML would replace the text that such a test looks for.
+        reads_output = any("REGULAR_EXPRESSION" in text for text in _cmake_files(tree))
+        script = _SCRIPT % {
+            "configure": _CONFIGURE,
+            "targets": shlex.join(targets) or f"$({_NEEDED})",
+            "variables": "" if reads_output else 'HALOFORGE_CASES="$TMPDIR"',
+            "programs": _PROGRAMS if _SUITES in own else "",
+        }
+        others = [word for word in others if not _is_option(word)]
+        command = in_shell("/bin/sh", "-c", script, _folder_name(tree, solution_files), *others)
+        return replace(_setting(arguments, tree, place, token), argv=command)
+
+    def warming(
+        self, arguments: Sequence[str], tree: Tree, solution_files: Sequence[str], place: Workplace
+    ) -> Warming | None:
+        if not place.sandbox.guards.namespaces:  # each run has another folder, which CMake refuses
+            return None
+        setting, name = _setting(arguments, tree, place, ""), _folder_name(tree, solution_files)
+        build = f"cmake --build .build -j {build_jobs()} --target $({_NEEDED}) -- --keep-going"
+        return Warming(
+            key=[name, sorted(file_digests(setting.tree).items())],
+            module=warming,
+            arguments={
+                "configure": ["/bin/sh", "-c", _CONFIGURE, name],
+                "build": ["/bin/sh", "-c", build],
+                "sources": [*tree],
+                "listing": LISTING,
+            },
+            launch=setting,
+        )
+
+    def only(self, arguments: Sequence[str], suites: Collection[str]) -> list[str]:
+        targets, _, names = zip(*(suite.partition(" ") for suite in sorted(suites)), strict=True)
+        if len(names) > _MAX_SELECTED:  # CTest's regular expressions must be short
+            return [*arguments]
+        _, kept = split_options(arguments, (), ("-R", "--tests-regex", _BUILD_TARGET))
+        pattern = "|".join(re.sub(r"[][()^$.*+?|\\]", r"\\\g<0>", name) for name in names)
+        built = [f"{_BUILD_TARGET}={name}" for name in dict.fromkeys(targets) if all(targets)]
+        return [*kept, *built, "-R", f"^({pattern})$"]
 
     def read(self, result: RunResult) -> Iterator[TestResult]:
-        for case in cases_in(result.stdout):
-            output, failure = case.findtext("system-out", ""), case.find("failure")
-            if failure is not None:
-                message = f"{failure.get('message') or 'Failed'}: {output}"
-                yield TestResult.of(case.get("name"), "failed", message)
-            else:
-                status = "passed" if case.get("status") == "run" else "skipped"
-                yield TestResult.of(case.get("name"), status, output)
+        targets = _targets_of_tests(result.stdout)
+        for element in cases_in(result.stdout):
+            test = _result_of(element)
+            suite = f"{targets.get(test.name, '')} {test.name}"
+            yield from (each._replace(suite=suite) for each in _by_case(test, element))
 
     def unskipped(self, path: str, text: str) -> str:
         if "test" not in path.lower() or not path.endswith((".c", ".cc", ".cpp", ".cxx")):
@@ -127,3 +156,62 @@ class CTest(Runner):
     def without_tests(self, code: str) -> str:
         """The tests include the solution's header, which must not redefine their assertions."""
         return _NO_ASSERTIONS.sub("", code)
+
+
+def _is_option(word: str) -> bool:
+    return re.match(r"-D\w.*=", word) is not None
+
+
+def _setting(arguments: Sequence[str], tree: Tree, place: Workplace, token: str) -> Launch:
+    options = [*filter(_is_option, arguments)]
+    if not place.sandbox.guards.namespaces:  # ld could not make its output executable
+        options.append("-DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=gold")
+    own = {f"{OWN}/targets.cmake": _TARGETS, f"{OWN}/options": "\0".join(options).encode()}
+    return Launch((), {**tree, **own}, files={".end.c": _END.replace(b"TOKEN", token.encode())})
+
+
+def _cmake_files(tree: Tree) -> Iterator[str]:
+    return (file_text(tree, path) for path in tree if path.endswith(("CMakeLists.txt", ".cmake")))
+
+
+def _folder_name(tree: Tree, solution_files: Sequence[str]) -> str:
+    is_used = _NAMED_BY_FOLDER.search(file_text(tree, "CMakeLists.txt"))
+    return PurePosixPath(min(solution_files, default="project")).stem if is_used else "project"
+
+
+def _result_of(element: ElementTree.Element) -> TestResult:
+    output, failure = element.findtext("system-out", ""), element.find("failure")
+    if failure is not None:
+        message = f"{failure.get('message') or 'Failed'}: {output}"
+        return TestResult.of(element.get("name"), "failed", message)
+    status = "passed" if element.get("status") == "run" else "skipped"
+    return TestResult.of(element.get("name"), status, output)
+
+
+def _by_case(test: TestResult, element: ElementTree.Element) -> list[TestResult]:
+    """The cases of one of CTest's tests. CTest has the last word, since it sees the exit code."""
+    output = element.findtext("system-out", "")
+    cases = cases_of(output)
+    if not cases or any(each.status == "failed" for each in cases) != (test.status == "failed"):
+        return [test]
+    reason, ending = test.message.partition(":")[0], output[-200:]  # the token is at the end
+    return [
+        TestResult(
+            name=test.name if len(cases) == 1 else f"{test.name}::{case.name}",
+            status=case.status,
+            message=f"{reason}: {case.message}" if case.status == "failed" else ending,
+        )
+        for case in cases
+    ]
+
+
+def _targets_of_tests(output: bytes) -> dict[str, str]:
+    """The target that builds the program of each test, if the script has listed them."""
+    head = output.partition(b"<?xml")[0]
+    lines = (line.partition(" ") for line in head.decode(errors="replace").splitlines()[1:])
+    targets, found = {path: target for target, _, path in lines}, {}
+    for listing in json_lines(head, dict):
+        with suppress(LookupError, TypeError):  # a test may have replaced the listing
+            commands = {test["name"]: test.get("command", [""])[0] for test in listing["tests"]}
+            found = {name: targets.get(program, "") for name, program in commands.items()}
+    return found

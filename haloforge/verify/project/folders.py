@@ -1,5 +1,6 @@
 """Takes a snapshot of a project's folder, without what is built, ignored or secret."""
 
+import functools
 import os
 import re
 import subprocess
@@ -59,6 +60,18 @@ def project_snapshot(location: str) -> Path:
                     f"{folder / name}: a link to a file outside of the project; copy that instead"
                 )
         return snapshot_of(listing.tree())
+
+
+def archive_snapshot(archive: str) -> Path:
+    """As `project_snapshot`, but a process reads an archive again only if it has changed."""
+    path = Path(archive)
+    is_local = is_archive(archive) and path.is_file()
+    return _unpacked(archive, path.stat().st_mtime_ns if is_local else 0)
+
+
+@functools.lru_cache(maxsize=64)
+def _unpacked(archive: str, changed: int) -> Path:
+    return project_snapshot(archive)
 
 
 @contextmanager
@@ -153,7 +166,8 @@ class Listing:
     def _reason(self, path: Path, name: str, built: set[str]) -> str:
         if {name, f"{name}/"} & self._ignored and not VERSION_FILE.fullmatch(path.name):
             return IGNORED
-        if is_installed(path) or (path.name in built and path.is_dir()):
+        is_built = path.name in built or os.access(path / "CMakeCache.txt", os.F_OK)
+        if is_installed(path) or (is_built and path.is_dir()):
             return BUILT
         is_secret = _SECRET.fullmatch(path.name) or (path.is_file() and _is_private_key(path))
         return SECRET if is_secret else ""

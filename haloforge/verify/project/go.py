@@ -2,20 +2,25 @@
 
 import re
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
+from pathlib import PurePosixPath
 
-from haloforge.languages.go import GO
+from haloforge.languages.go import COMMON_PACKAGES, GO
 from haloforge.sandbox.process import RunResult
 from haloforge.verify.project.runner import (
     UNFINISHED,
     Launch,
     Runner,
     TestResult,
+    Warming,
     in_shell,
     inserted,
     json_lines,
+    split_options,
 )
-from haloforge.verify.storage.trees import Tree
+from haloforge.verify.project.warming import go as warming
+from haloforge.verify.storage.trees import Tree, file_text
+from haloforge.verify.toolchains.environment import GO_MODULES
 from haloforge.verify.workplaces import Workplace
 
 _TEST = re.compile(r"^func Test\w*\(\s*([A-Za-z]\w*) \*testing\.T\s*\)\s*\{", re.M)
@@ -29,14 +34,29 @@ defer func() {
     }
 }()
 """
-_VARIABLES = ("GOPROXY=off", "GOTOOLCHAIN=local", "GOMAXPROCS=2", "CGO_ENABLED=0")
+_VARIABLES = (
+    "GOPROXY=off",
+    "GOTOOLCHAIN=local",
+    "GOMAXPROCS=2",
+    "GOCACHE=./.build",
+    "GO_TELEMETRY_CHILD=2",  # Go then starts no process that reports its use
+)
+_COMMAND = ("go", "test", "-count=1", "-ldflags=-s -w")
+_BUILD_FLAGS = ("-race", "-trimpath")
+_BUILD_OPTIONS = ("-tags", "-mod", "-gcflags")
+_TEST_OPTIONS = ("-run", "-skip", "-timeout", "-count", "-parallel", "-cpu", "-vet", "-p")
+_IMPORTS = re.compile(r"(?m)^import\s*(?:\([^)]*\)|[^\n]*)")
+_MANIFESTS = ("go.mod", "go.sum", "go.work", "modules.txt")
 _STATUSES = {"RUN": "", "PASS": "passed", "FAIL": "failed", "SKIP": "skipped"}
 _STEP = re.compile(r"(?:===|---) (RUN|PASS|FAIL|SKIP):? +(\S+)")
+_SANDBOX = re.compile(r"\A_/(?:box|.*/haloforge-boxes-[^/]+/[^/]+)")
+"""Without a go.mod, a package is named by its folder, which may differ between runs."""
 _MARKED = re.compile(r" at the end of (\S+)$")
 
 
 class GoTest(Runner):
     name, language = "go test", "go"
+    compilations, build_mb, least_threads = 3, 512, 128
     build_failure = re.compile(r"\[(?:build|setup) failed\]")
     assertion = re.compile(r"\A(?!.*^panic: )", re.S | re.M)
 
@@ -51,25 +71,59 @@ class GoTest(Runner):
         place: Workplace,
         token: str,
     ) -> Launch:
-        modules = () if "go.mod" in tree else ("GO111MODULE=off",)
-        command = ("go", "test", "-json", "-p=1", "-vet=off", "-ldflags=-s -w", *arguments)
-        return Launch(in_shell(*_VARIABLES, *modules, *command), tree)
+        vet = ("-vet=off",) if token else ()  # the first run has checked the same code
+        command = (*_COMMAND, "-json", "-p=1", *vet, *arguments)
+        return Launch(in_shell(*_variables(tree, place), *command), tree, "go")
+
+    def warming(
+        self, arguments: Sequence[str], tree: Tree, solution_files: Sequence[str], place: Workplace
+    ) -> Warming:
+        options, _ = split_options(arguments, _BUILD_FLAGS, _BUILD_OPTIONS)
+        sources = [path for path in tree if path.endswith(".go") and not path.startswith("vendor/")]
+        libraries = sorted({*COMMON_PACKAGES, *_libraries(sources, tree)})
+        has_own = len({PurePosixPath(path).parent for path in sources}) > 1
+        # Projects with one package and only the standard library can share their cache.
+        is_plain = not has_own and not any("." in name for name in libraries)
+        manifests = {p: tree[p] for p in tree if PurePosixPath(p).name in _MANIFESTS}
+        return Warming(
+            key=[options, libraries, () if is_plain else repr(manifests)],
+            module=warming,
+            arguments={
+                "test": [*_COMMAND, *options],
+                "listing": ["go", "list", "-e", "-deps", "-json", *options],
+                "libraries": libraries,
+                "has_own": has_own,
+            },
+            launch=Launch(_variables(tree, place), tree, "go"),
+        )
+
+    def only(self, arguments: Sequence[str], suites: Collection[str]) -> list[str]:
+        valued, others = split_options(arguments, (), (*_BUILD_OPTIONS, *_TEST_OPTIONS))
+        return [*valued, *(word for word in others if word.startswith("-")), *sorted(suites)]
+
+    def errors(self, result: RunResult) -> str:
+        """Since Go 1.24, the compiler's messages are events too."""
+        events = (e for e in json_lines(result.stdout, dict) if e.get("Action") == "build-output")
+        return "".join([*(str(each.get("Output")) for each in events), super().errors(result)])
 
     def read(self, result: RunResult) -> Iterator[TestResult]:
         statuses: dict[str, str] = {}
+        packages: dict[str, object] = {}
         output = defaultdict[str, list[str]](list)
         for event in json_lines(result.stdout, dict):
-            package, line = event.get("Package"), str(event.get("Output", ""))
+            package = _SANDBOX.sub("_", str(event.get("Package")))
+            line = str(event.get("Output", ""))
             # The text decides, not the events: Go gives these to the wrong test if a solution
             # prints no line end, and older versions pass a test in which the process exits.
             if step := _STEP.search(line):
                 statuses[f"{package}.{step[2]}"] = _STATUSES[step[1]]
+                packages[f"{package}.{step[2]}"] = package
             elif not line.startswith("=== "):
                 marked = _MARKED.search(line)
                 output[f"{package}.{marked[1] if marked else event.get('Test')}"].append(line)
         for name, status in statuses.items():
             message = "".join(output[name]) if status else f"panic: {UNFINISHED}"
-            yield TestResult.of(name, status, message)
+            yield TestResult.of(name, status, message, packages[name])
 
     def unskipped(self, path: str, text: str) -> str:
         return GO.replaced(text, _SKIP, "") if path.endswith("_test.go") else text
@@ -77,3 +131,25 @@ class GoTest(Runner):
     def marked(self, path: str, text: str, token: str) -> str:
         tests = _TEST.finditer(GO.masked(text)) if path.endswith("_test.go") else ()
         return inserted(text, [(t.end(), _END % {"t": t[1], "token": token}) for t in tests])
+
+
+def _variables(tree: Tree, place: Workplace) -> list[str]:
+    variables = [*_VARIABLES]
+    if not {"go.mod", "go.work"} & tree.keys():
+        variables.append("GO111MODULE=off")
+    if place.environment and place.environment.has(GO_MODULES):
+        variables.append(f"GOMODCACHE={place.environment.folder / GO_MODULES}")
+    if not place.sandbox.guards.namespaces:  # C's linker could not make its output executable
+        variables.append("CGO_ENABLED=0")
+    return variables
+
+
+def _libraries(sources: Sequence[str], tree: Tree) -> set[str]:
+    """The packages that these files import, without the project's own."""
+    manifests = (file_text(tree, path) for path in tree if PurePosixPath(path).name == "go.mod")
+    modules = [
+        name for text in manifests for name in re.findall(r'(?m)^module\s+"?([^\s"]+)', text)
+    ]
+    blocks = (block for path in sources for block in _IMPORTS.findall(file_text(tree, path)))
+    names = {name for block in blocks for name in re.findall(r'"(\w[\w./~-]+)"', block)}
+    return {name for name in names if not any(f"{name}/".startswith(f"{m}/") for m in modules)}

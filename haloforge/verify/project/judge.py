@@ -2,8 +2,8 @@
 
 A completion shares a process with the tests and can write a report of its own. So one that passes
 runs a second time, with tests that fail with a random token when they reach their end. It must
-then report that token. In Python, tests report it in the first run instead. `docs/projects.md`
-says which forgeries remain possible.
+then report that token. With some runners, tests report it in the first run instead.
+`docs/projects.md` says which forgeries remain possible.
 """
 
 import math
@@ -12,7 +12,7 @@ import secrets
 from collections import Counter
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
-from functools import partial
+from functools import cached_property, partial
 
 from haloforge.errors import AT_FAULT, ProblemFaultError, ResourceError, unrunnable
 from haloforge.sandbox.base import INSTALL
@@ -25,12 +25,14 @@ from haloforge.verify.formats import format_of
 from haloforge.verify.judges.judgement import Judgement, failure, is_lasting
 from haloforge.verify.judges.needs import missing_library
 from haloforge.verify.limits import run_limits
+from haloforge.verify.project.builds import BuildCache, build_cache
 from haloforge.verify.project.commands import runner_of, split_variables
 from haloforge.verify.project.folders import VERSION_FILE
 from haloforge.verify.project.parser import Parser
 from haloforge.verify.project.python import as_project
 from haloforge.verify.project.runner import UNFINISHED, TestResult
 from haloforge.verify.splicing.source import NoFunctionError
+from haloforge.verify.storage.outputs import NO_OUTPUTS, CachedOutputs
 from haloforge.verify.storage.snapshots import project_tree
 from haloforge.verify.storage.trees import Tree, edited, file_text, packed
 from haloforge.verify.workplaces import Workplace
@@ -162,7 +164,8 @@ class Project:
             return result.judgement([run], wanted, passed), passed
         runs = [run] if runs_once else [run, running(token)]
         if expected is None:
-            expected = dict.fromkeys(passed, runs_once and not may_skip)
+            is_marked = runs_once and self._runner.marks_every_test and not may_skip
+            expected = dict.fromkeys(passed, is_marked)
         ended = self._reached_their_end(runs[-1], token, expected)
         if not ended:
             return _unconfirmed(runs[-1]).judgement(runs, wanted, passed={}), {}
@@ -189,12 +192,14 @@ class Project:
         ended = failure(run.result)
         if ended and ended[0] is not Outcome.RUNTIME_ERROR:  # a limit was reached
             return SuiteResult(*ended)
-        stderr = run.result.stderr.decode(errors="replace").strip()
-        if ended and not run.named("passed") and self._runner.build_failure.search(run.output):
+        stderr, failed = self._runner.errors(run.result), run.named("failed")
+        ran = failed and run.named("passed")  # Go tests the packages that compile
+        if ended and not ran and self._runner.build_failure.search(run.output):
             return SuiteResult(Outcome.COMPILE_ERROR, stderr or run.output)
-        if failed := run.named("failed"):
+        if failed:
             if {"-x", "--exitfirst"}.intersection(self._arguments):  # the others never started
                 failed = failed[:1]
+            failed.sort(key=lambda name: not run.tests[name].message)  # a subtest has the reason
             crashed = [n for n in failed if not self._runner.assertion.search(run.tests[n].message)]
             first = (crashed or failed)[0]
             outcome = Outcome.RUNTIME_ERROR if crashed else Outcome.WRONG_ANSWER
@@ -245,19 +250,44 @@ class Project:
         self, tree: Tree, solution_files: list[str], token: str, max_wall_s: float = math.inf
     ) -> Run:
         launch = self._runner.launch(self._arguments, tree, solution_files, self._place, token)
-        files = {**launch.files, FIXED_TREE: packed(launch.tree)}
+        outputs = self._cached_outputs(launch.tree)
+        files = {**launch.files, FIXED_TREE: packed(launch.tree, outputs.times)}
         size = sum(map(len, files.values())) + _PAGE * len(launch.tree)
-        limits = self._limits(size, launch.tree)
+        limits = outputs.with_room(self._limits(size, launch.tree))
         limits = replace(limits, wall_s=min(limits.wall_s, max_wall_s))
-        variables, _ = split_variables(self._problem.test_command)
-        result = self._place.sandbox.run(
-            launch.argv, files, b"", limits, launch.executable, variables=variables
-        )
+        with outputs.with_files({}) as built:
+            result = self._place.sandbox.run(
+                launch.argv,
+                files={**built, **files},
+                stdin=b"",
+                limits=limits,
+                executable=launch.executable,
+                variables=split_variables(self._problem.test_command)[0],
+            )
         tests, seen = {}, Counter[str]()
         for test in self._runner.read(result):
             seen[test.name] += 1
             tests[test.name if seen[test.name] == 1 else f"{test.name} ({seen[test.name]})"] = test
         return Run(result, tests, is_lasting(result, limits.wall_s))
+
+    def _trusted_tree(self) -> Tree:
+        """The tree that fills the build cache. No completion has any part in it."""
+        return {**dict.fromkeys(self._problem.solution_files, b""), **self._tree}
+
+    @cached_property
+    def _build_cache(self) -> BuildCache | None:
+        problem, place = self._problem, self._place
+        tree = self._trusted_tree()
+        warming = self._runner.warming(self._arguments, tree, problem.solution_files, place)
+        variables, _ = split_variables(problem.test_command)
+        return build_cache(warming, place, self.version, variables) if warming else None
+
+    def _shared_outputs(self, tree: Tree) -> CachedOutputs:
+        return self._build_cache.outputs_for(tree) if self._build_cache else NO_OUTPUTS
+
+    def _cached_outputs(self, tree: Tree) -> CachedOutputs:
+        """What a run of the tests in `tree` need not build."""
+        return self._shared_outputs(tree)
 
     def _limits(self, size: int, tree: Tree) -> BoxLimits:
         """The limits of a compilation and a run together, unless the problem has its own. The
@@ -274,7 +304,7 @@ class Project:
             wall_s=own.wall_s or limits.wall_s + build_s,
             cpu_s=own.cpu_s or limits.cpu_s + build_s,
             memory_mb=own.memory_mb or memory_mb,
-            file_mb=limits.file_mb + size // MIB + 1,
+            file_mb=limits.file_mb + size // MIB + 1 + self._runner.build_mb,
             files=limits.files + 2 * len(tree),
             single_process=not (starts or own.processes),
             open_files=OPEN_FILES,

@@ -1,7 +1,7 @@
-"""`node --test` and Jest."""
+"""`node --test`, Jest, Vitest and Mocha."""
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
 from haloforge.errors import ResourceError
@@ -16,6 +16,7 @@ from haloforge.verify.project.runner import (
     in_shell,
     inserted,
     json_lines,
+    split_options,
 )
 from haloforge.verify.storage.trees import Tree
 from haloforge.verify.toolchains.environment import NODE
@@ -23,7 +24,10 @@ from haloforge.verify.workplaces import Workplace
 
 _SOURCE = re.compile(r"\.[cm]?[jt]sx?$")
 _TEST_FILE = re.compile(r"test|spec", re.I)
-_TEST = re.compile(r"(?<![\w.$])(?<!function )(?:test|it)(?=\s*\(\s*['\"`]|\.each\b)")
+_TEST = re.compile(
+    r"(?<![\w.$])(?<!function )(?:test|it)"
+    r"(?=\s*\(\s*['\"`]|\.each\b|\s*\((?![^()]{0,200}\)\s*[{:]))"  # but not a method's definition
+)
 _IS_MODULE = re.compile(r"^\s*import\b[^(]", re.M)
 _SKIP = (
     r"(?<![\w.$])x(?=(?:test|it|describe)(?:\s*\(|\.each\b))"
@@ -69,10 +73,26 @@ export default async function* report(events) {
     const isGroup = data.details?.type === "suite" || error?.failureType === "subtestsFailed";
     const outcome = data.skip || data.todo ? "skipped" : error ? "failed" : "passed";
     const status = isGroup ? "group" : outcome;
-    yield JSON.stringify([data.name, status, error ? String(error.cause ?? error) : ""]) + "\\n";
+    const message = error ? String(error.cause ?? error) : "";
+    yield JSON.stringify([data.name, status, message, data.file ?? ""]) + "\\n";
   }
 }
 """
+_MOCHA_REPORTER = b"""
+module.exports = function (runner) {
+  const write = process.stdout.write.bind(process.stdout);
+  const print = (status) => (test, error) =>
+    write(`\\n${JSON.stringify([test.fullTitle(), status, String(error ?? ""), test.file])}\\n`);
+  runner.suite.eachTest(print("queued"));
+  runner.on("pass", print("passed")).on("fail", print("failed")).on("pending", print("skipped"));
+};
+"""
+_WITH_VALUE = (
+    *("-c", "--config", "--root", "--dir", "--project", "--env", "--environment", "--pool", "-t"),
+    *("-r", "--require", "--import", "--loader", "--timeout", "--ui", "-u", "--grep", "-g"),
+    *("--reporter", "-R", "--test-reporter", "--maxWorkers", "--testTimeout", "--extension"),
+)
+"""The usual options of these runners whose value could be mistaken for a test file."""
 # Vite writes into node_modules, so that is a folder of links.
 _VITEST = """
 mkdir node_modules && ln -s "$0"/* node_modules || exit
@@ -95,6 +115,7 @@ _NOT_FOR_VITEST = re.compile(r"run|watch|dev|--(?:run|watch|coverage.*|reporter=
 
 class NodeTest(Runner):
     name, language = "node --test", "javascript"
+    spare_addresses_mb = 2**17  # each WebAssembly module reserves 10 GB
     build_failure = re.compile(r"\bSyntaxError: ")
 
     def require(self, place: Workplace) -> str:
@@ -114,6 +135,10 @@ class NodeTest(Runner):
 
     def read(self, result: RunResult) -> Iterator[TestResult]:
         return announced_results(result.stdout)
+
+    def only(self, arguments: Sequence[str], suites: Collection[str]) -> list[str]:
+        valued, others = split_options(arguments, (), _WITH_VALUE)
+        return [*valued, *sorted(suites), *(word for word in others if word.startswith("-"))]
 
     def unskipped(self, path: str, text: str) -> str:
         is_test = _SOURCE.search(path) and _TEST_FILE.search(path)
@@ -135,8 +160,10 @@ class NodeTest(Runner):
         return f"{unchecked}{inserted(text, around)}\n{imported}{mark}"
 
 
-class Jest(NodeTest):
-    name, script = "jest", f"{NODE}/jest/bin/jest.js"
+class _Installed(NodeTest):
+    """A runner that the environment has as a package."""
+
+    script: str
 
     def require(self, place: Workplace) -> str:
         if not (place.environment and place.environment.has(self.script)):
@@ -145,6 +172,29 @@ class Jest(NodeTest):
                 "prepare NAME package.json` and set verify.environment=NAME"
             )
         return super().require(place)
+
+
+class Mocha(_Installed):
+    name, script = "mocha", f"{NODE}/mocha/bin/_mocha"
+
+    def launch(
+        self,
+        arguments: Sequence[str],
+        tree: Tree,
+        solution_files: Sequence[str],
+        place: Workplace,
+        token: str,
+    ) -> Launch:
+        assert place.environment
+        _, given = split_options(arguments, ("--bail", "-b", "--parallel"), ("--reporter", "-R"))
+        options = (f"--reporter=./{OWN}/report.cjs", "--exit")
+        command = ("node", str(place.environment.folder / self.script), *given, *options)
+        tree = _with_modules({**tree, f"{OWN}/report.cjs": _MOCHA_REPORTER}, place)
+        return Launch(in_shell(*command), tree, "node")
+
+
+class Jest(_Installed):
+    name, script = "jest", f"{NODE}/jest/bin/jest.js"
 
     def launch(
         self,
@@ -161,17 +211,20 @@ class Jest(NodeTest):
             in_shell(*command), _with_modules({"package.json": b"{}", **tree}, place), "node"
         )
 
+    def is_test(self, name: str) -> bool:
+        return bool(name) and not (name.startswith("/") and _SOURCE.search(name))
+
     def read(self, result: RunResult) -> Iterator[TestResult]:
         for report in json_lines(result.stdout, dict):
             try:
                 for file in report["testResults"]:
                     if not file["assertionResults"] and file["status"] == "failed":
-                        yield TestResult.of(file["name"], "failed", file["message"])
+                        yield TestResult.of(file["name"], "failed", file["message"], file["name"])
                     for test in file["assertionResults"]:
                         ran = test["status"] in ("passed", "failed")
                         message = (test["failureMessages"] or [""])[0].partition("\n    at ")[0]
                         status = test["status"] if ran else "skipped"
-                        yield TestResult.of(test["fullName"], status, message)
+                        yield TestResult.of(test["fullName"], status, message, file["name"])
             except (LookupError, TypeError, AttributeError):  # a test has printed this line
                 continue
 
@@ -181,7 +234,6 @@ class Vitest(Jest):
 
     name, script = "vitest", f"{NODE}/vitest/vitest.mjs"
     least_threads = 64
-    spare_addresses_mb = 2**17  # each WebAssembly module reserves 10 GB
     build_failure = re.compile(r"Transform failed|Failed to parse source|Parse failure")
 
     def launch(

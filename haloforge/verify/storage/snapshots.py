@@ -24,10 +24,12 @@ from haloforge.verify.storage.trees import Tree
 PROJECTS, DATABASES, ENVIRONMENTS = "projects", "databases", "environments"
 PYTHONS = "pythons"
 """Interpreters that haloforge has installed. They are named by their version and processor."""
+BUILDS = "builds"
+"""Build caches. Each machine makes its own."""
 NAME = re.compile(r"\w[\w.-]*")
 """Matches the name of an environment."""
 _SNAPSHOTS = "snapshots"
-_KINDS = "|".join((PROJECTS, DATABASES, ENVIRONMENTS, PYTHONS))
+_KINDS = "|".join((PROJECTS, DATABASES, ENVIRONMENTS, PYTHONS, BUILDS))
 _PATH = re.compile(rf"/(?:.*/)?{_SNAPSHOTS}/({_KINDS})/[0-9a-f]{{16}}")
 
 

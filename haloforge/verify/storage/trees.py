@@ -1,5 +1,6 @@
 """Trees of files as sandboxes take them, and as builds hand them on."""
 
+import hashlib
 import io
 import marshal
 import tarfile
@@ -9,11 +10,14 @@ from haloforge.schema import is_inside
 
 Tree = dict[str, bytes | str]
 """The content of each file by its relative path. A text is the target of a symbolic link."""
+Entry = bytes | str | tuple[int, int] | None
+"""A file, a link, the start and size of a file in the sandbox's ARCHIVE, or a folder."""
 
 
-def packed(tree: Mapping[str, bytes | str]) -> bytes:
-    """The content of the sandbox's file `spawner.TREE` or `spawner.FIXED_TREE`."""
-    return marshal.dumps(dict(tree))
+def packed(tree: Mapping[str, Entry], times: Mapping[str, int] | None = None) -> bytes:
+    """The content of the sandbox's file `spawner.TREE` or `spawner.FIXED_TREE`. `times` are the
+    modification times of some files, in nanoseconds."""
+    return marshal.dumps((dict(tree), dict(times or {})))
 
 
 def built_files(archive: bytes, max_bytes: int) -> Tree | None:
@@ -48,3 +52,11 @@ def edited(tree: Tree, edit: Callable[[str, str], str]) -> Tree:
         if (new := edit(name, text)) != text:
             tree[name] = new.encode(errors="surrogateescape")
     return tree
+
+
+def file_digests(tree: Tree) -> dict[str, str]:
+    """The digest of each file, and the target of each link."""
+    return {
+        path: hashlib.sha256(content).hexdigest()[:16] if isinstance(content, bytes) else content
+        for path, content in tree.items()
+    }

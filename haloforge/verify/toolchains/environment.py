@@ -19,6 +19,8 @@ from haloforge.verify.toolchains import AUTO, Toolchain, select, version
 RECORD = "environment.json"
 PYTHON, NODE, RUST, JAVA, INCLUDE = "python", "node/node_modules", "rust", "java", "include"
 """The folder of each ecosystem."""
+CRATES, GO_MODULES = "crates", "go"
+"""The sources of a project's dependencies, as `cargo vendor` and `go mod download` write them."""
 GENERATED = "generated"
 """The files that building a Python project made, by their paths in the project."""
 CLASS_PATH = "haloforge-class-path.jar"

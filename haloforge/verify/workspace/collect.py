@@ -23,7 +23,7 @@ _MAX_DEPTH = 32
 _GIT_S = 20
 _MAX_LEFT_OUT = 200
 _MAX_NAME = 200
-_NEVER_MEANT = (".git", ".haloforge", ".pytest_cache", "__pycache__")
+_NEVER_MEANT = (".git", ".haloforge", ".build", ".pytest_cache", "__pycache__")
 _BY_TOOLS = re.compile(r"\..*|__pycache__|node_modules|target|build|dist|venv|htmlcov|.*\.egg-info")
 
 

@@ -14,14 +14,13 @@ from dataclasses import replace
 from types import MappingProxyType
 
 from haloforge.errors import InfraError
-from haloforge.sandbox.box_files import TREE
 from haloforge.sandbox.limits import MIB, BoxLimits
 from haloforge.sandbox.places import PYTHON
 from haloforge.sandbox.process import RunResult
 from haloforge.verify.edits.draft import MAX_FILES, Changes
 from haloforge.verify.judges.judgement import last_words
 from haloforge.verify.sandbox import PROJECT_SLOTS, Sandbox
-from haloforge.verify.storage.trees import packed
+from haloforge.verify.storage.outputs import NO_OUTPUTS, CachedOutputs
 from haloforge.verify.workspace import collect
 from haloforge.verify.workspace.collect import PROJECT, fingerprint
 
@@ -48,7 +47,7 @@ export GIT_AUTHOR_DATE="2020-01-01T00:00:00Z" GIT_COMMITTER_DATE="2020-01-01T00:
 "$git" -c init.defaultBranch=main init --quiet --template=
 {"; ".join(f'"$git" config {name} {value}' for name, value in _GIT_CONFIG.items())}
 mkdir .git/info .git/hooks
-printf '%s\\n' __pycache__/ /.haloforge/ > .git/info/exclude
+printf '%s\\n' __pycache__/ /.haloforge/ /.build/ /target/ > .git/info/exclude
 "$git" -c core.bigFileThreshold=1 -c pack.compression=1 update-index --add -z --stdin
 "$git" commit --quiet --allow-empty --message "Initial commit"
 """
@@ -67,7 +66,8 @@ class WorkspaceFullError(Exception):
 class Workspace:
     """`limits` are those of each command, and `tree` does not count against them. `beside` has
     files for the folder above the tree. With `tracked`, the tree is a Git repository with one
-    commit of these paths. Methods raise InfraError if the sandbox fails."""
+    commit of these paths. `outputs` are those of an earlier build of the tree. Methods raise
+    InfraError if the sandbox fails."""
 
     def __init__(
         self,
@@ -77,7 +77,9 @@ class Workspace:
         beside: Mapping[str, bytes] = MappingProxyType({}),
         executable: str = "",
         tracked: Collection[str] | None = None,
+        outputs: CachedOutputs = NO_OUTPUTS,
     ) -> None:
+        limits = outputs.with_room(limits)
         files = {**beside, **{f"{PROJECT}/{path}": content for path, content in tree.items()}}
         files = files if tree else {**files, f"{PROJECT}/.keep": b""}
         size = sum(map(len, files.values())) + _FILE_OVERHEAD * len(files)
@@ -94,10 +96,10 @@ class Workspace:
         )
         reading, writing = os.pipe()
         with ExitStack() as stack, os.fdopen(reading, "rb", buffering=0) as ready:
-            with os.fdopen(writing, "wb"):
+            with os.fdopen(writing, "wb"), outputs.below(PROJECT).with_files(files) as given:
                 self._owner = sandbox.start(
                     (*PYTHON, "-c", _HOLD),
-                    files={TREE: packed(files)},
+                    files=given,
                     stdin=b"",
                     limits=self._own_limits,
                     executable=executable,

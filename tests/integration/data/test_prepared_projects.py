@@ -130,3 +130,15 @@ def test_the_syntax_of_python_3_12(here, tmp_path):
     if "uv python install" in here("env", "prepare", "shapes", project).stderr:
         pytest.skip("this machine has no Python 3.12 or later")
     area_problem(project, "shapes")
+
+
+def test_a_pin_of_the_tests_that_cannot_be_installed_gives_way_to_the_project_s_own(here, tmp_path):
+    files = {
+        "pyproject.toml": '[project]\nname = "haloforge-shapes"\nversion = "1"\n'
+        'dependencies = ["ruler"]\n',
+        "shapes.py": "",
+        "requirements-test.txt": "ruler==0.1\n",
+    }
+    done = here("env", "prepare", "shapes", write_project(tmp_path / "a", files), "--no-build")
+    assert done.returncode == 0 and "own versions of ruler==0.1" in done.stderr, done.stderr
+    assert (environment_named("shapes") / "python/ruler.py").read_text() == "VERSION = 2"

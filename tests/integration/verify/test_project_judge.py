@@ -95,7 +95,8 @@ def test_a_completion_replaces_a_placeholder_beside_the_tests():
 
 
 def test_cargo_takes_its_crates_from_the_environment():
-    manifest = f'{CARGO}[dependencies]\nserde_json = "1"\n[dev-dependencies]\ntokio = "1"\n'
+    manifest = f'{CARGO}[dependencies]\nserde_json = "1"\n[dev-dependencies]\n'
+    manifest += 'tokio = { version = "1", features = ["macros", "rt"] }\n'
     tests = '#[tokio::test]\nasync fn reads() { assert_eq!(calc::read("[3]").await, 3); }\n'
     fields = project("cargo test", "src/lib.rs", {"Cargo.toml": manifest, "tests/t.rs": tests})
     code = "pub async fn read(s: &str) -> i64 { serde_json::from_str::<Vec<i64>>(s).unwrap()[0] }"
@@ -163,6 +164,7 @@ TURNED_OFF = {
     "junit": ("void different", '@org.junit.jupiter.api.Disabled("(later)") void different'),
     "node": ('test("different"', 'test.skip("different"'),
     "jest": ('test("different"', 'xtest("different"'),
+    "mocha": ('test("different"', 'test.skip("different"'),
     "vitest": ('test("different"', 'test.skip("different"'),
     "ctest": (
         "add(1, 2) != 3",

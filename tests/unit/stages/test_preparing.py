@@ -7,6 +7,7 @@ from packaging.requirements import Requirement
 from packaging.specifiers import SpecifierSet
 
 from haloforge.stages.preparing import poetry
+from haloforge.stages.preparing.node_packages import install_packages
 from haloforge.stages.preparing.package import packages_in
 from haloforge.stages.preparing.poetry import specifier
 from haloforge.stages.preparing.requirements import for_tests, without_local
@@ -42,6 +43,7 @@ VERSIONS = st.tuples(*[st.integers(0, 2)] * 3)
         {"setup.py": "setup(name=NAME, tests_require=['a', 'b'])"},
         {"tox.ini": TOX},
         {"Pipfile": '[dev-packages]\na = "*"\nb = "*"'},
+        {"requirements/ci.txt": "a", "requirements/dev.txt": "b"},
         {"requirements/test.txt": "a\n-r base.txt", "requirements/base.txt": "b\n-r test.txt"},
     ],
 )
@@ -49,6 +51,33 @@ def test_the_dependencies_of_tests(files, tmp_path):
     packages = packages_in(write_project(tmp_path, files))
     lines = for_tests(packages[0], (3, 11)).requirements(packages[0])
     assert sorted(without_local(lines, packages)) == ["a", "b"]
+
+
+def test_a_file_for_ci_with_pytest_comes_before_the_tools_for_development(tmp_path):
+    files = {"requirements/ci.txt": "pytest", "requirements/dev.txt": "-r ci.txt\nsphinx"}
+    [package] = packages_in(write_project(tmp_path, files))
+    assert for_tests(package, (3, 11)).requirements(package) == ["pytest"]
+
+
+@pytest.mark.parametrize(
+    ("lock", "text", "release"),
+    [
+        ("package-lock.json", "{}", "install"),
+        ("pnpm-lock.yaml", "lockfileVersion: '9.0'", "--package=pnpm@10"),
+        ("pnpm-lock.yaml", "lockfileVersion: 5.4", "--package=pnpm@7"),
+        ("yarn.lock", "# yarn lockfile v1", "--package=yarn@1"),
+        ("yarn.lock", "# generated\n__metadata:\n", "--package=@yarnpkg/cli-dist@4"),
+    ],
+)
+def test_the_lock_file_chooses_the_package_manager(tmp_path, monkeypatch, lock, text, release):
+    write_project(tmp_path / "app", {"package.json": "{}", lock: text, ".npmrc": "token=1"})
+    write_project(tmp_path / "bin", {"npm": '#!/bin/sh\necho "$@" $(ls -A) > asked\n'})
+    (tmp_path / "bin/npm").chmod(0o755)
+    monkeypatch.setenv("PATH", f"{tmp_path}/bin:/usr/bin:/bin")
+    install_packages(tmp_path / "app/package.json", tmp_path / "node/node_modules", print)
+    asked = (tmp_path / "node/asked").read_text()
+    assert release in asked and lock in asked and ".npmrc" in asked
+    assert not (tmp_path / "node/.npmrc").exists()
 
 
 @given(VERSIONS, VERSIONS)

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 import haloforge
 from haloforge.data.split import split
-from haloforge.errors import InputError
+from haloforge.errors import InputError, ProblemFaultError
 from haloforge.sandbox.process import RunResult
 from haloforge.tasks.parsing import parse_problem
 from haloforge.tasks.problems import prompts_digest, read_problems
@@ -19,7 +19,7 @@ from haloforge.tasks.sft import read_sft
 from haloforge.verify.answers import answer_of
 from haloforge.verify.extraction.answer_files import as_completion, labelled_files
 from haloforge.verify.project.archives import write_archive
-from haloforge.verify.project.cargo import toml_text
+from haloforge.verify.project.cargo_manifests import require_crates, toml_text, with_compiled_crates
 from haloforge.verify.project.commands import RUNNERS, runner_of
 from haloforge.verify.project.folders import project_snapshot
 from haloforge.verify.storage.snapshots import project_tree
@@ -207,3 +207,28 @@ def test_no_link_in_an_archive_leads_out_of_it(tmp_path):
 def test_an_included_header_is_no_label():
     files = {"a.cpp": '#include "a.h"\n', "a.h": "int f();\n"}
     assert labelled_files(as_completion(files, "cpp"), [*files]) == files
+
+
+OPTIONAL = b"""[package]
+name = "a"
+[dependencies]
+json = { package = "serde_json", version = "1", optional = true }
+[features]
+default = ["json"]
+"""
+
+
+def test_a_missing_crate_of_a_workspace_s_member_is_the_problem_s_fault():
+    tree = {"Cargo.toml": b'[workspace]\nmembers = ["crates/*"]', "crates/a/Cargo.toml": OPTIONAL}
+    require_crates(tree, b'name = "serde_json"')
+    require_crates({"Cargo.toml": b"[workspace]", "fuzz/Cargo.toml": OPTIONAL})
+    with pytest.raises(ProblemFaultError, match="the crate serde_json"):
+        require_crates(tree)
+
+
+def test_an_environment_with_only_compiled_crates_turns_no_feature_off():
+    plain = OPTIONAL.partition(b"[features]")[0]
+    tree = with_compiled_crates({"Cargo.toml": plain}, {"json": "libjson.rlib"})
+    assert tomllib.loads(tree["Cargo.toml"].decode())["dependencies"] == {}
+    with pytest.raises(ProblemFaultError, match="env prepare"):
+        with_compiled_crates({"Cargo.toml": OPTIONAL}, {"json": "libjson.rlib"})

@@ -31,7 +31,7 @@ def collect(run: Running, command: Sequence[str], where: Sequence[str]) -> list[
     """The tests in `where`, with the status `found`, and files that fail or are skipped."""
     ran = run([*command, BY_POSITION, "--collect-only", *where], {}, "")
     traces = [
-        Trace(name, "found") if test.message == UNFINISHED else Trace(name or "pytest", *test[1:])
+        Trace(name, "found") if test.message == UNFINISHED else Trace(name or "pytest", *test[1:3])
         for name, test in ran.tests.items()
     ]
     if traces or ran.result.exit_code == pytest.ExitCode.NO_TESTS_COLLECTED:
@@ -72,7 +72,8 @@ def trace(
             # A second result is that of its teardown or of a subtest.
             results = [*filter(None, map(ran.tests.get, (name, f"{name} (2)")))]
             results.sort(key=lambda result: result.status != "failed")
-            _, status, message = results[0] if results else (name, "failed", UNFINISHED)
+            status: str = results[0].status if results else "failed"
+            message = results[0].message if results else UNFINISHED
             if status == "passed" and message != token:
                 status = "unproven"  # the judge could not tell it from a forgery
             status = "slow" if plugin.TIMED_OUT in message else status

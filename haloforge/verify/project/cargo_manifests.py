@@ -1,0 +1,96 @@
+"""Reads and writes Cargo's manifests."""
+
+import json
+import re
+import tomllib
+from collections.abc import Iterator, Mapping
+from pathlib import PurePosixPath
+from typing import Any
+
+from haloforge.errors import ProblemFaultError, unrunnable
+from haloforge.verify.storage.trees import Tree
+
+_KINDS = ("dependencies", "dev-dependencies", "build-dependencies")
+_PREPARE = "run `halo-forge env prepare NAME PROJECT` and name that environment"
+
+
+def manifests_in(tree: Tree) -> list[str]:
+    return [path for path in tree if PurePosixPath(path).name == "Cargo.toml"]
+
+
+def is_local(dependency: Any) -> bool:
+    """Whether a dependency in a Cargo.toml is one of the project's own crates."""
+    return isinstance(dependency, dict) and "path" in dependency
+
+
+def toml_text(tables: Mapping[str, Any]) -> str:
+    """TOML with one line for each of `tables`."""
+
+    def value(item: Any) -> str:
+        if isinstance(item, dict):
+            return "{" + ", ".join(f"{value(key)} = {value(v)}" for key, v in item.items()) + "}"
+        if isinstance(item, list):
+            return f"[{', '.join(map(value, item))}]"
+        return json.dumps(item, ensure_ascii=False, default=str)
+
+    return "".join(f"{value(key)} = {value(item)}\n" for key, item in tables.items())
+
+
+def foreign_crates(manifest: Mapping[str, Any]) -> Iterator[tuple[dict[str, Any], str]]:
+    """The table and the name of each dependency that the project does not hold itself."""
+    shared = manifest.get("workspace", {})
+    for table in (manifest, shared, *manifest.get("target", {}).values()):
+        for kind in filter(table.__contains__, _KINDS):
+            for name, spec in [*table[kind].items()]:
+                is_inherited = isinstance(spec, dict) and spec.get("workspace")
+                if not is_local(spec) and not is_inherited:
+                    yield table[kind], name
+
+
+def require_crates(tree: Tree, lock: bytes = b"") -> None:
+    """Raises ProblemFaultError if the project needs a crate that this lock file of its environment
+    lacks. Cargo would say so too, but that would count against a completion."""
+    if any(path.endswith("/.cargo-checksum.json") for path in tree):  # it has its own copies
+        return
+    members = parsed("Cargo.toml", tree).get("workspace", {}).get("members", ())
+    patterns = ["Cargo.toml", *(f"{member}/Cargo.toml" for member in members)]
+    for path in manifests_in(tree):
+        if any(PurePosixPath("/", path).match(f"/{pattern}") for pattern in patterns):
+            for table, key in foreign_crates(parsed(path, tree)):
+                name = table[key].get("package", key) if isinstance(table[key], dict) else key
+                if f'name = "{name}"'.encode() not in lock and not _is_patched(name, tree):
+                    raise ProblemFaultError(unrunnable(f"they need the crate {name}; {_PREPARE}"))
+
+
+def _is_patched(name: str, tree: Tree) -> bool:
+    patches = parsed("Cargo.toml", tree).get("patch", {}).values()
+    return any(is_local(table.get(name)) for table in patches)
+
+
+def with_compiled_crates(tree: Tree, crates: Mapping[str, str]) -> Tree:
+    """The project for an environment of an earlier version, which has only compiled `crates`. rustc
+    gets those directly, so Cargo must not look for them. Raises ProblemFaultError if that would
+    leave out a crate or change a feature."""
+    tree, shared = {**tree}, foreign_crates(parsed("Cargo.toml", tree))
+    inherited = {name for _, name in shared}
+    for path in manifests_in(tree):
+        manifest = parsed(path, tree)
+        needs = (each for names in manifest.get("features", {}).values() for each in names)
+        in_features = {re.sub(r"^dep:|\??/.*", "", each) for each in needs}
+        own = [manifest[kind] for kind in _KINDS if kind in manifest]
+        found = [(table, name) for table in own for name in inherited & table.keys()]
+        for table, name in [*found, *foreign_crates(manifest)]:
+            is_missing = table in own and name.replace("-", "_") not in crates
+            if is_missing or name in in_features:
+                raise ProblemFaultError(unrunnable(f"they need the crate {name}; {_PREPARE}"))
+            table.pop(name, None)
+        tree[path] = toml_text(manifest).encode()
+    return {path: tree[path] for path in tree if PurePosixPath(path).name != "Cargo.lock"}
+
+
+def parsed(path: str, tree: Tree) -> dict[str, Any]:
+    content = tree.get(path, b"")
+    try:
+        return tomllib.loads(content.decode("utf-8-sig") if isinstance(content, bytes) else "")
+    except ValueError as error:
+        raise ProblemFaultError(unrunnable(f"{path} is not valid TOML ({error})")) from None

@@ -1,0 +1,33 @@
+"""Runs a project's own TypeScript compiler."""
+
+from haloforge.sandbox.box_files import TREE
+from haloforge.sandbox.limits import BoxLimits
+from haloforge.verify.project.runner import in_shell
+from haloforge.verify.storage.trees import Tree, packed
+from haloforge.verify.toolchains.environment import NODE
+from haloforge.verify.workplaces import Workplace
+
+_COMPILER = f"{NODE}/typescript/bin/tsc"
+_LIMITS = BoxLimits(
+    wall_s=600,
+    cpu_s=600,
+    memory_mb=4096,
+    processes=64,
+    output_kb=2**16,
+    file_mb=512,
+    files=2**16,
+    single_process=False,
+    open_files=256,
+    writes=True,
+)
+
+
+def type_errors(tree: Tree, place: Workplace) -> int:
+    """The number of errors, which is 0 if the project has no compiler or no tsconfig.json."""
+    environment = place.environment
+    if not (environment and environment.has(_COMPILER) and "tsconfig.json" in tree):
+        return 0
+    files = {TREE: packed({**tree, "node_modules": str(environment.folder / NODE)})}
+    compiler = str(environment.folder / _COMPILER)
+    argv = in_shell("node", compiler, "--noEmit", "--skipLibCheck", "--pretty", "false")
+    return place.sandbox.run(argv, files, b"", _LIMITS, "node").stdout.count(b": error TS")
