@@ -28,8 +28,33 @@ _SHOWN_FUNCTIONS = 20
     "--kind",
     default="functions",
     show_default=True,
-    type=click.Choice(["functions", "bugs"]),
-    help="Whether a problem asks to write a function, or to fix a bug that was put into it.",
+    type=click.Choice(["functions", "bugs", "commits"]),
+    help="Whether a problem asks to write a function (only in Python), to fix a bug that was put "
+    "into it, or to make the change of one of the project's commits.",
+)
+@click.option(
+    "--limit",
+    type=click.IntRange(1),
+    metavar="N",
+    help="Stop after this many problems, which are spread over the files.",
+)
+@click.option(
+    "--commits",
+    type=click.IntRange(1),
+    default=300,
+    show_default=True,
+    help="Number of recent commits to read, with --kind commits.",
+)
+@click.option(
+    "--language",
+    type=click.Choice(["python", "c", "cpp", "rust", "go", "typescript", "javascript"]),
+    help="The language to mine in a project that has several.  [default: detected]",
+)
+@click.option(
+    "--test-command",
+    default="",
+    metavar="TEXT",
+    help="The command that runs the tests, in any language but Python.  [default: detected]",
 )
 @click.option(
     "--bugs-per-function",
@@ -41,16 +66,15 @@ _SHOWN_FUNCTIONS = 20
 @click.option(
     "--edit-format",
     type=click.Choice(["function", "search-replace"]),
-    default="function",
-    show_default=True,
-    help="The form of a fix in the prompts and references of bugs.",
+    help="The form of a fix in the prompts and references of bugs.  [default: function in Python, "
+    "search-replace in other languages]",
 )
 @setting("verify.environment", "The project's libraries, from `halo-forge env prepare`.")
 @click.option(
     "--tests",
     multiple=True,
     metavar="PATH",
-    help="A folder or file of tests in the project; may be repeated.  [default: all tests]",
+    help="A folder or file of Python tests; may be repeated.  [default: all tests]",
 )
 @click.option(
     "--keep",
@@ -71,7 +95,7 @@ _SHOWN_FUNCTIONS = 20
     default=0.2,
     show_default=True,
     type=click.FloatRange(0, 1, max_open=True),
-    help="The fraction of problems to hold out, in whole files.",
+    help="The fraction of problems to hold out: whole files, or the newest commits.",
 )
 @click.option(
     "--prompt-tokens",
@@ -107,28 +131,34 @@ def mine_command(
     variables: tuple[str, ...] = (),
     kind: str = "functions",
     bugs_per_function: int = 4,
-    edit_format: str = "function",
+    edit_format: str | None = None,
+    limit: int | None = None,
+    commits: int = 300,
+    language: str | None = None,
+    test_command: str = "",
     **options: Any,
 ) -> None:
-    """Turns the tested functions of a Python project into problems.
+    """Turns a project's tested functions or its commits into problems.
 
-    PROJECT is a folder or a .tar.gz archive with tests for pytest or unittest. It is not changed.
-    Held-out problems and a copy of the project are written beside the output. A stopped command
-    resumes when it is repeated.
+    PROJECT is a folder or a .tar.gz archive in Python, C or C++ (with CMake), Rust, Go, TypeScript
+    or JavaScript. It is not changed. Held-out problems and a copy of the project are written beside
+    the output. A stopped command resumes when it is repeated.
 
     \b
-    Example:
+    Examples:
         halo-forge data mine ../toolz --output problems.jsonl
+        halo-forge data mine ../strsim-rs --kind bugs --limit 30 --output bugs.jsonl
+        halo-forge data mine ../sqlparse --kind commits --output commits.jsonl
     """
     settings = settings_of(**options)
-    if kind != "bugs" and (bugs_per_function, edit_format) != (4, "function"):
+    if kind != "bugs" and (bugs_per_function != 4 or edit_format == "search-replace"):
         raise InputError("--bugs-per-function and --edit-format need --kind bugs")
+    if kind != "commits" and commits != 300:
+        raise InputError("--commits needs --kind commits")
     if wrong := [each for each in variables if not re.match(r"[A-Za-z_]\w*=", each)]:
         raise InputError(f"--variable: expected NAME=VALUE, not '{wrong[0]}'")
-    try:
-        arguments = shlex.split(pytest_args)
-    except ValueError as error:
-        raise InputError(f"--pytest-args: {error}") from None
+    arguments = _words("--pytest-args", pytest_args)
+    command = _words("--test-command", test_command)
     to_stderr(f"Reading {source} ...")
     from haloforge.data.mine.mine import Choices, mine
     from haloforge.model.bases import BUNDLED
@@ -150,9 +180,20 @@ def mine_command(
         kind=kind,
         bugs_per_function=bugs_per_function,
         edit_format=edit_format,
+        language=language,
+        test_command=command,
+        limit=limit,
+        commits=commits,
     )
     mined = mine(source, output, choices, settings, count, names_cluster(settings), fresh)
     show(as_json, lambda: asdict(mined), lambda: _summary(mined, test_fraction))
+
+
+def _words(option: str, text: str) -> list[str]:
+    try:
+        return shlex.split(text)
+    except ValueError as error:
+        raise InputError(f"{option}: {error}") from None
 
 
 def _names(ids: list[str]) -> str:
@@ -165,16 +206,18 @@ def _names(ids: list[str]) -> str:
 
 
 def _summary(mined: "Mined", test_fraction: float) -> str:
-    from haloforge.data.mine.found import REMEDIES
+    from haloforge.data.mine.found import REMEDIES, Reason
 
     held_out = f"{mined.test_output}: {plural(mined.test_problems, 'problem')} held out"
     if test_fraction and not mined.test_problems:
-        held_out += ", since all come from one file"
-    lines = [f"{plural(mined.functions, 'function')}, {plural(mined.tests_passed, 'passing test')}"]
+        is_single = mined.unit == "commit"
+        held_out += ", since there is only one" if is_single else ", since all come from one file"
+    lines = [f"{plural(mined.functions, mined.unit)}, {plural(mined.tests_passed, 'passing test')}"]
     for reason, number in mined.left_out.items():
         remedy = f" ({REMEDIES[reason]})" if reason in REMEDIES else ""
         lines.append(f"  {number} left out: {reason}{remedy}")
-        lines.append(_names(mined.functions_left_out[reason]))
+        if reason not in (Reason.NOT_TRIED, Reason.NOT_BOTH):
+            lines.append(_names(mined.functions_left_out[reason]))
     for reason, number in mined.tests_left_out.items():
         lines.append(f"  {plural(number, 'test')} not used: {reason}")
     for reason, paths in mined.files_left_out.items():

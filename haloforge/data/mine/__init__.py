@@ -1,4 +1,5 @@
-"""`data mine`: turns the tested functions of a project into problems.
+"""`data mine`: turns a project's tested functions, or its commits, into problems.
 
-Only the package `python` knows a language. Another language needs the same few functions.
+Each kind of problem has a `Miner`. The package `python` knows Python and pytest. The package
+`syntax` knows the other languages, whose tests are run as the judges run them.
 """

@@ -1,7 +1,7 @@
-"""The prompt for a bug: the failure as pytest reports it, and the code that the test runs."""
+"""The prompt for a bug: the failure as its test reports it, and the code that the test runs."""
 
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from haloforge.data.mine import python
@@ -13,6 +13,16 @@ from haloforge.verify.extraction.answer_files import fenced
 
 _MESSAGE_LINES, _LINE_CHARACTERS = 8, 160
 _ADDRESS = re.compile(r"(?<=0x)[0-9a-f]{8,}")
+_FAILURE = re.compile(
+    r"(?i)^(?!.*\bpass)(?:.*\W)?(?:fail(?:ed|ure|s)?|panic\w*|\w*error|assert\w*)\b"
+)
+# The sandbox's folders, the number of a thread, colours, and advice that a model cannot follow.
+_NOISE = re.compile(
+    r"\AFailed: ?|\Ait did not run: (?s:.*?)\nE  +|"
+    r"(?:/box|/tmp/haloforge-boxes-[^/]+/[^/]+)/(?:\.tmp/[^/]+/)?"
+    r"|(?<=') \(\d+\)(?= panicked)|\x1b\[[\d;]*m|note: run with `RUST_BACKTRACE.*"
+    r"|\ngoroutine \d+ (?s:.*)"
+)
 _DOCTEST = re.compile(r"(?s).*\n\d+ +(>>> .*)")
 
 
@@ -30,23 +40,24 @@ def bug_prompt(
     request: str,
     budget: int,
     count: Count,
+    language: str = python.LANGUAGE,
+    shortened: Callable[[Shown], str] = lambda each: python.without_docstring(each.source),
 ) -> str | None:
     """A prompt of at most `budget` tokens, or None if none fits. All functions are shown alike and
-    in the order of their file, so that only its code tells the `broken` one from the `others`."""
-    report = f"This test fails:\n\n{fenced(_report(failure), None)}"
+    in the order of their file, so that only its code tells the `broken` one from the `others`. If
+    there is too little room, each is `shortened` by its documentation."""
+    failure = _pytest_report(failure) if language == python.LANGUAGE else failure
+    report = f"This test fails:\n\n{fenced(failure, None)}"
 
     def text(functions: Sequence[Shown]) -> str:
         code = f"{SHOWN_BUG} `{broken.function.path}`:"
-        return "\n\n".join([report, code, fenced(_code(functions), python.LANGUAGE), request])
+        return "\n\n".join([report, code, fenced(_code(functions), language), request])
 
     if count(text([broken])) > budget:
-        broken, *others = (
-            each._replace(source=python.without_docstring(each.source))
-            for each in (broken, *others)
-        )
+        broken, *others = (each._replace(source=shortened(each)) for each in (broken, *others))
     if (left := budget - count(text([broken]))) < 0:
         return None
-    test = f"\n\n{fenced(test_code, python.LANGUAGE)}"
+    test = f"\n\n{fenced(test_code, language)}"
     if test_code and count(test) < min(left, budget // 3):
         report += test
     shown = [broken]
@@ -56,7 +67,7 @@ def bug_prompt(
     return text(shown)
 
 
-def _report(failure: str) -> str:
+def _pytest_report(failure: str) -> str:
     """A line of pytest's summary. A doctest's message would quote its whole docstring."""
     test, message = re.split(
         r"(?:(?<=\])|(?![^\[]*\]: )): ", _ADDRESS.sub("...", failure), maxsplit=1
@@ -65,6 +76,22 @@ def _report(failure: str) -> str:
         message = f"\n{example[1]}".partition("\n\n")[0]
     lines = (line[:_LINE_CHARACTERS] for line in message.split("\n")[:_MESSAGE_LINES])
     return f"FAILED {test[:_LINE_CHARACTERS]} - " + "\n".join(lines)
+
+
+def failure_report(test: str, message: str) -> str:
+    """The same form for any runner."""
+    return f"FAILED {test[:_LINE_CHARACTERS]} - {excerpt(message)}".removesuffix(" - ")
+
+
+def excerpt(message: str) -> str:
+    """A few lines of a tool's output, from its first failure on."""
+    lines = [line.rstrip() for line in _NOISE.sub("", message).split("\n") if line.strip()]
+    start = 0
+    if len(lines) > _MESSAGE_LINES:
+        marked = (at for at, line in enumerate(lines) if _FAILURE.search(line))
+        start = next(marked, len(lines) - _MESSAGE_LINES)
+    shown = (line[:_LINE_CHARACTERS] for line in lines[start : start + _MESSAGE_LINES])
+    return _ADDRESS.sub("...", "\n".join(shown).strip())
 
 
 def _code(functions: Sequence[Shown]) -> str:

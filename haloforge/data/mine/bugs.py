@@ -1,36 +1,18 @@
 """Puts small bugs into tested functions, and makes a problem of each that the tests catch."""
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
-from itertools import islice
-from typing import NamedTuple
 
 from haloforge.data.mine import checks, python
+from haloforge.data.mine.bug_edits import Bug, bug_of, source_of, to_try
 from haloforge.data.mine.bug_prompt import Shown, bug_prompt
 from haloforge.data.mine.choice import Reach
 from haloforge.data.mine.found import Candidate, Reason
 from haloforge.data.mine.problems import SHARES, Results, Writer
 from haloforge.data.mine.workers import Workers
-from haloforge.data.mutations import Mutation
 from haloforge.schema import Problem, digest
 from haloforge.tasks.patches import ASK_FOR_EDITS, ASK_FOR_FUNCTION
-from haloforge.verify.edits.completions import as_replacements
-from haloforge.verify.edits.diffs import diff_of
-from haloforge.verify.edits.draft import Draft, changed
-from haloforge.verify.edits.lines import lines_of
-
-_TRIES = 3
-"""How many mutations are tried for each bug that is wanted."""
-
-
-class Bug(NamedTuple):
-    """`source` is the changed function, and `fix` is the reference."""
-
-    kind: str
-    source: str
-    patch: str
-    fix: str
 
 
 @dataclass(frozen=True)
@@ -79,39 +61,18 @@ class BugWriter(Writer):
     def _request(self) -> str:
         return ASK_FOR_FUNCTION if self.asks_for_function else ASK_FOR_EDITS
 
-    def _lines(self, function: Candidate) -> list[str]:
-        return lines_of(Draft(self.files).read(function.path))
-
-    def _source(self, function: Candidate) -> str:
-        return (
-            "".join(self._lines(function)[function.line - 1 : function.last_line]).rstrip("\n")
-            + "\n"
-        )
-
     def _bugs(self, function: Candidate, tests: Sequence[Reach]) -> list[Bug] | Reason:
         if reason := self._reason(function, tests):
             return reason
-        source = self._source(function)
+        source = source_of(function, self.files)
         if not source.endswith(function.body):
             return Reason.NO_MUTATION
         if self.count(python.without_docstring(source) + self._request) > self.prompt_tokens:
             return Reason.TOO_LONG
-        mutations = islice(_in_turn(function), _TRIES * self.per_function)
-        return [self._bug(function, source, each) for each in mutations] or Reason.NO_MUTATION
-
-    def _bug(self, function: Candidate, source: str, mutation: Mutation) -> Bug:
-        path, lines = function.path, self._lines(function)
-        broken = source.removesuffix(function.body) + mutation.of(function.body)
-        lines[function.line - 1 : function.last_line] = [broken]
-        draft = Draft(self.files)
-        draft.write(path, "".join(lines))
-        if self.asks_for_function:
-            fix = python.without_docstring(source)
-        else:
-            fix = as_replacements(
-                changed({}, draft.changes), {path: self.files[path]}, python.LANGUAGE
-            )
-        return Bug(mutation.kind, broken, diff_of(self.files, draft.changes), fix)
+        fix = python.without_docstring(source) if self.asks_for_function else None
+        mutations = to_try(function, python.mutations_of(function.body), self.per_function)
+        bugs = [bug_of(function, each, self.files, python.LANGUAGE, fix) for each in mutations]
+        return bugs or Reason.NO_MUTATION
 
     def _unbroken(self, function: Candidate, tests: Sequence[Reach]) -> Problem:
         name = function.name if self.asks_for_function else None
@@ -131,7 +92,7 @@ class BugWriter(Writer):
         others = (each for each in reached[function.path, test].values() if each is not function)
         prompt = bug_prompt(
             broken=Shown(function, bug.source),
-            others=[Shown(each, self._source(each)) for each in others],
+            others=[Shown(each, source_of(each, self.files)) for each in others],
             failure=failure.diagnostics,
             test_code="" if python.is_doctest(test) else python.source_of(test, self.files),
             request=self._request,
@@ -148,15 +109,9 @@ class BugWriter(Writer):
         return base.model_copy(update=fields) if prompt else None
 
     def held_out(self, problem: Problem) -> Problem:
-        """The bugs of one function are not independent, so intervals resample them together."""
-        return problem.model_copy(update={"group": problem.problem_id.rpartition("/")[0]})
+        return in_its_function(problem)
 
 
-def _in_turn(function: Candidate) -> list[Mutation]:
-    """The distinct mutations in a fixed random order, in which their kinds take turns."""
-    distinct = {each.of(function.body): each for each in python.mutations_of(function.body)}
-    turns, seen = {}, Counter[str]()
-    for body in sorted(distinct, key=digest):
-        seen[distinct[body].kind] += 1
-        turns[distinct[body]] = seen[distinct[body].kind]
-    return sorted(turns, key=turns.__getitem__)
+def in_its_function(bug: Problem) -> Problem:
+    """The bugs of one function are not independent, so intervals resample them together."""
+    return bug.model_copy(update={"group": bug.problem_id.rpartition("/")[0]})

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 
 class Reason(StrEnum):
-    """Why a function becomes no problem."""
+    """Why a function or a commit becomes no problem."""
 
     NO_TEST = "no test"
     FLAKY = "flaky"
@@ -17,6 +17,13 @@ class Reason(StrEnum):
     COPIED = "body is elsewhere too"
     UNSPECIFIED = "nothing describes it"
     NO_MUTATION = "nothing to change"
+    NOT_BOTH = "does not change both source and tests"
+    TOO_LARGE = "too large"
+    NO_TREE = "its tree is missing or too large"
+    NOT_TEXT = "changes files that are not text"
+    PASSES_BEFORE = "no test fails before it"
+    FAILS_AFTER = "its tests fail after it"
+    NOT_TRIED = "beyond --limit"
 
 
 REMEDIES: dict[str, str] = {

@@ -1,59 +1,43 @@
 """Mines a project: from its folder to problems that were checked."""
 
 import functools
+import math
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any
 
 from haloforge.config import Settings
 from haloforge.console.progress import Report
-from haloforge.data.mine import checks, python
-from haloforge.data.mine.bugs import BugWriter
-from haloforge.data.mine.found import REMEDIES, Candidate, Reason
+from haloforge.data.mine.commit_miner import CommitMiner
+from haloforge.data.mine.ecosystems import (
+    ECOSYSTEMS,
+    PYTHON,
+    Ecosystem,
+    ecosystem_of,
+    has_python_tests,
+)
+from haloforge.data.mine.found import REMEDIES, Reason
 from haloforge.data.mine.frozen import Frozen
-from haloforge.data.mine.output import Written, held_out_files
-from haloforge.data.mine.problems import Writer, problems_and_reasons, searchable
+from haloforge.data.mine.miner import Choices as Choices
+from haloforge.data.mine.miner import Miner, Mining
+from haloforge.data.mine.output import Written
+from haloforge.data.mine.problems import Results, problems_and_reasons
 from haloforge.data.mine.prompt import Count
-from haloforge.data.mine.survey import find_tests, survey
+from haloforge.data.mine.syntax_bugs import BugMiner
+from haloforge.data.mine.traced import TracingMiner
 from haloforge.data.mine.workers import Workers
 from haloforge.errors import InputError
 from haloforge.schema import Limits, Problem, digest
 from haloforge.store.cache import cache_folder
+from haloforge.store.cgroups import usable_cores
+from haloforge.verify.project.commands import runner_of
 from haloforge.verify.project.folders import snapshot_of
 from haloforge.verify.settings import FLEET, VerifySettings
 from haloforge.verify.toolchains.environment import record_of
 
-LARGE = 2000
-"""From this many functions on, a local Ray is worth its start."""
 _NO_PARSE = "does not parse"
-
-
-@dataclass(frozen=True)
-class Choices:
-    """The options of `data mine`."""
-
-    tests: Sequence[str] = ()
-    prompt_tokens: int = 768
-    answer_tokens: int = 512
-    test_fraction: float = 0.2
-    keep: Sequence[str] = ()
-    pytest_args: Sequence[str] = ()
-    variables: Sequence[str] = ()
-    kind: str = "functions"
-    bugs_per_function: int = 4
-    edit_format: str = "function"
-
-    @property
-    def writer(self) -> Callable[..., Writer]:
-        if self.kind == "functions":
-            return Writer
-        return functools.partial(
-            BugWriter,
-            per_function=self.bugs_per_function,
-            asks_for_function=self.edit_format == "function",
-        )
 
 
 @dataclass(frozen=True)
@@ -75,6 +59,10 @@ class Mined:
     """The number of problems that have each permission."""
     functions_left_out: dict[str, list[str]] = field(default_factory=dict)
     """The ids of the functions that `left_out` counts."""
+    unit: str = "function"
+    """What `functions` counts, which is `commit` for that kind."""
+    language: str = "python"
+    test_command: list[str] = field(default_factory=list)
 
 
 def mine(
@@ -92,16 +80,20 @@ def mine(
         output, location if "://" in location else str(Path(location).resolve()), fresh
     )
     verify = settings.verify
-    _check_python(verify)
     frozen = Frozen(location, choices.keep, verify.environment_of())
-    files, snapshot = frozen.files, snapshot_of(frozen.tree)
+    ecosystem = _ecosystem(frozen.files, choices)
+    miner_type = _miner_type(location, ecosystem, choices)
+    if ecosystem is PYTHON:
+        _check_python(verify)
+    command = choices.test_command or ecosystem.test_command(frozen.files)
+    snapshot = snapshot_of(frozen.tree)
     base = Problem.model_construct(
         problem_id=location,
-        language=python.LANGUAGE,
+        language=ecosystem.language,
         judge="project",
         project=str(snapshot),
         environment=verify.environment,
-        test_command=[*choices.variables, "pytest", *choices.pytest_args],
+        test_command=[*choices.variables, *command, *choices.pytest_args],
         limits=_limits(verify),
     )
     judged_by = verify.environment_of(), verify.model_dump(exclude=FLEET)
@@ -115,43 +107,30 @@ def mine(
     with Workers(settings, Report(), journal) as workers:
         if with_ray:
             workers.use_ray()
-        base, found = find_tests(workers, base, files, choices.tests)
-        functions, unparsed = _functions(workers, base, [each.test for each in found])
-        if len(functions) >= LARGE:
-            workers.use_ray()
-        diagnosis = python.Diagnosis(files, location, verify.environment, frozen.keepable)
-        tested = survey(workers, base, files, found, diagnosis)
-        writer = choices.writer(
+        mining = Mining(
+            location=location,
+            choices=choices,
+            ecosystem=ecosystem,
+            frozen=frozen,
             base=base,
-            tested=tested,
-            files=files,
-            readable=searchable([*files.values(), *frozen.generated]),
+            workers=workers,
             count=functools.lru_cache(2**14)(count),
-            prompt_tokens=choices.prompt_tokens,
-            answer_tokens=choices.answer_tokens,
+            seed=settings.seed,
         )
-        results = writer.results(workers, functions)
+        miner = miner_type(mining)
+        found = miner.findings
+        results = _results(miner, mining)
         problems, reasons = problems_and_reasons(results)
         left_out = {str(reason): reasons[reason] for reason in Reason if reasons[reason]}
         if not problems:
             workers.forget()
-            why = ", ".join(f"{number} {reason}" for reason, number in left_out.items())
-            remedies = (
-                REMEDIES[reason] for reason, _ in reasons.most_common() if reason in REMEDIES
-            )
-            raise InputError(
-                f"{location}: none of {len(functions)} functions gives a problem "
-                f"({why or 'it has no Python code that parses, outside of tests and examples'}); "
-                f"{next(remedies, 'mining needs tests that check their results')}"
-            )
-        held = held_out_files(problems, choices.test_fraction, settings.seed)
-        train = [each for each in problems if each.solution_files[0] not in held]
-        test = [writer.held_out(each) for each in problems if each.solution_files[0] in held]
+            raise _no_problem(mining, miner.unit, reasons)
+        train, test = miner.split(problems)
         about = {"revision": snapshot.name, "seed": settings.seed}
-        written.write((train, test), frozen.tree, left_out, asdict(choices), **about)
+        written.write((train, test), miner.archived(problems), left_out, asdict(choices), **about)
         workers.forget()
     files_left_out: dict[str, list[str]] = {}
-    for path, why in (frozen.left_out | dict.fromkeys(unparsed, _NO_PARSE)).items():
+    for path, why in (frozen.left_out | dict.fromkeys(found.unparsed, _NO_PARSE)).items():
         files_left_out.setdefault(why, []).append(path)
     return Mined(
         output=output,
@@ -159,29 +138,89 @@ def mine(
         test_output=written.test_output,
         test_problems=len(test),
         project=written.archive,
-        functions=len(functions),
+        functions=len(found.candidates),
         left_out=left_out,
-        tests_passed=tested.passed,
-        tests_failed=tested.failed,
-        tests_left_out={cause.kind: cause.tests for cause in tested.causes},
+        tests_passed=found.tests_passed,
+        tests_failed=found.tests_failed,
+        tests_left_out=found.tests_left_out,
         files_left_out=files_left_out,
         permissions=dict(Counter[str](name for each in problems for name in each.permissions)),
         functions_left_out={
             reason: sorted(name for name in results if results[name] == reason)
             for reason in left_out
         },
+        unit=miner.unit,
+        language=ecosystem.language,
+        test_command=[*found.test_command],
     )
 
 
-def _functions(
-    workers: Workers, base: Problem, tests: list[str]
-) -> tuple[list[Candidate], list[str]]:
-    """The project's functions, and the files that do not parse."""
-    jobs = {"functions": (base, tests)}
-    [(rows, warnings)] = workers.results("reading code", "runs", checks.functions, jobs).values()
-    for warning in warnings:
-        workers.report.warn(warning)
-    return [*map(python.candidate_of, rows)], [each.partition(": ")[0] for each in warnings]
+def _ecosystem(files: Mapping[str, bytes], choices: Choices) -> Ecosystem:
+    if choices.language:
+        return ECOSYSTEMS[choices.language]
+    if choices.test_command:
+        runner, _ = runner_of(choices.test_command, {**files})
+        if runner.language not in ECOSYSTEMS:
+            raise InputError(f"--test-command: mining does not support {runner.name}")
+        return ECOSYSTEMS[runner.language]
+    is_for_python = choices.kind == "functions" or choices.tests or choices.pytest_args
+    return PYTHON if is_for_python and has_python_tests(files) else ecosystem_of(files)
+
+
+def _miner_type(location: str, ecosystem: Ecosystem, choices: Choices) -> type[Miner]:
+    """Raises InputError for options that do not fit the project's language."""
+    if ecosystem is PYTHON:
+        if choices.test_command:
+            raise InputError("--test-command is not for Python; use --tests and --pytest-args")
+        return CommitMiner if choices.kind == "commits" else TracingMiner
+    about = f"{location} is a project in {ecosystem.title}"
+    if choices.kind == "functions":
+        raise InputError(
+            f"{about}, but only Python has problems that ask for a whole function; add --kind bugs "
+            "or --kind commits"
+        )
+    if choices.edit_format == "function":
+        raise InputError(f"{about}, but only Python has --edit-format function")
+    if choices.tests or choices.pytest_args:
+        raise InputError(f"{about}, so use --test-command instead of --tests and --pytest-args")
+    return CommitMiner if choices.kind == "commits" else BugMiner
+
+
+def _results(miner: Miner, mining: Mining) -> Results:
+    """With a limit, the files take turns, and candidates are tried until it is reached."""
+    candidates, limit = miner.findings.candidates, mining.choices.limit
+    if limit is None:
+        return miner.results([*candidates])
+    turns, seen = {}, Counter[str]()
+    for name in sorted(candidates, key=lambda name: digest(mining.seed, name)):
+        seen[candidates[name]] += 1
+        turns[name] = seen[candidates[name]]
+    waiting, missing = sorted(turns, key=turns.__getitem__), limit
+    results: Results = dict.fromkeys(candidates, Reason.NOT_TRIED)
+    most = mining.choices.bugs_per_function if mining.choices.kind == "bugs" else 1
+    while waiting and missing:
+        batch, room = [], max(usable_cores(), math.ceil(missing / most))
+        while waiting and room:
+            batch.append(waiting.pop(0))
+            room -= not miner.is_hopeless(batch[-1])
+        found = miner.results(batch)
+        for name in batch:
+            if missing:  # so that the result does not depend on the size of a batch
+                made = found[name]
+                results[name] = made if isinstance(made, Reason) else made[:missing]
+                missing -= 0 if isinstance(made, Reason) else min(missing, len(made))
+        mining.workers.report.say(f"{limit - missing} of {limit} problems so far")
+    return results
+
+
+def _no_problem(mining: Mining, unit: str, reasons: Counter[Reason]) -> InputError:
+    why = ", ".join(f"{reasons[reason]} {reason}" for reason in Reason if reasons[reason])
+    empty = f"it has no {mining.ecosystem.title} code that parses, outside of tests and examples"
+    remedies = (REMEDIES[reason] for reason, _ in reasons.most_common() if reason in REMEDIES)
+    return InputError(
+        f"{mining.location}: none of {reasons.total()} {unit}s gives a problem ({why or empty}); "
+        f"{next(remedies, 'mining needs tests that check their results')}"
+    )
 
 
 def _limits(settings: VerifySettings) -> Limits:

@@ -1,6 +1,5 @@
 """`cargo test`. Cargo resolves a project's dependencies among the crates of its environment."""
 
-import functools
 import itertools
 import json
 import re
@@ -9,12 +8,13 @@ from dataclasses import replace
 from pathlib import Path
 
 from haloforge.errors import ResourceError
-from haloforge.languages.rust import LINKER, OWN_TESTS, RUST
+from haloforge.languages.rust import LINKER, RUST
 from haloforge.sandbox.places import Places
 from haloforge.sandbox.process import RunResult
-from haloforge.verify.project import cargo_manifests
+from haloforge.verify.project import cargo_manifests, cargo_report, rust_tests
 from haloforge.verify.project.cargo_manifests import is_local as is_local
 from haloforge.verify.project.cargo_manifests import toml_text as toml_text
+from haloforge.verify.project.cargo_report import TARGET_OPTIONS
 from haloforge.verify.project.runner import (
     OWN,
     Launch,
@@ -23,28 +23,17 @@ from haloforge.verify.project.runner import (
     Warming,
     build_jobs,
     in_shell,
-    inserted,
-    json_lines,
     split_options,
 )
 from haloforge.verify.project.warming import cargo as warming
 from haloforge.verify.project.warming import rustc as rustc_warming
-from haloforge.verify.storage.trees import Tree, edited, file_digests, file_text
+from haloforge.verify.storage.trees import Tree, file_digests, file_text
 from haloforge.verify.toolchains.environment import CRATES
 from haloforge.verify.workplaces import Workplace
 
 LOCK, SOURCES = "Cargo.lock", "sources.json"
 """The files of an environment beside its crates."""
-_TEST = re.compile(r"#\s*\[\s*(?:\w+::)*test\b[^{;]{0,600}\{")
-_NAME = r"(\S+ - [^\n]{0,300}?\(line \d+\)|\S+)"
-_RESULT = re.compile(rf"^test {_NAME}(?: - [a-z ]{{1,20}})? \.\.\. ", re.M)
-_SUMMARY = re.compile(r"^(?:failures|successes|test result):", re.M)
-_STATUS = re.compile(r"(?:\A(ignored)\b.*|(ok))\s*\Z", re.S)
-_OUTPUT = re.compile(r"^---- (.+) stdout ----$", re.M)
-_RUNNING = re.compile(r"^ +(?:Running [^\n]*?\(?(target/[^\s)]+)\)?|Doc-tests \S+)$", re.M)
-_FENCE = re.compile(r"(?m)^([ \t]*//[/!][ \t]*```+).*")
 _TARGET_FLAGS = ("--lib", "--bins", "--tests", "--doc", "--examples", "--benches", "--all-targets")
-_TARGET_OPTIONS = ("--bin", "--test", "--example", "--bench")
 _PACKAGE_FLAGS, _PACKAGE_OPTIONS = ("--workspace", "--all"), ("-p", "--package", "--exclude")
 _LEFT_OUT = {"--offline", "--no-fail-fast", "--locked", "--frozen", "-q", "--quiet", "--nocapture"}
 """Options that are given anyway, forbid changes to the lock file, or change the report."""
@@ -53,28 +42,12 @@ _VARIABLES = {
     "HALOFORGE_END": f"./{_TOKEN_FILE}",
     "CARGO_HOME": f"./{OWN}/cargo",
     "CARGO_TARGET_DIR": "./target",
-    "CARGO_BUILD_JOBS": "1",
+    "CARGO_BUILD_JOBS": "2",
     "CARGO_PROFILE_DEV_DEBUG": "false",
     "CARGO_PROFILE_TEST_DEBUG": "false",
     "RUST_TEST_THREADS": "1",
 }
-_PROGRESS = re.compile(r'\{"reason":| +(?:Compiling|Finished|Locking|Adding) ')
 _SUITES = "--message-format=json-render-diagnostics"
-# The token is read when a test ends, so the compiled tests are the same in every run. It is one
-# line, so that messages have the right line numbers.
-_END = """
-extern crate std as haloforge_std;
-struct HaloforgeEnd;
-impl Drop for HaloforgeEnd { fn drop(&mut self) {
-    let fails = |check: fn()| haloforge_std::panic::catch_unwind(check).is_err();
-    if !haloforge_std::thread::panicking() && fails(|| assert!(false))
-        && fails(|| assert_eq!(1, 2)) && fails(|| assert_ne!(1, 1)) {
-        let token = haloforge_std::fs::read(env!("HALOFORGE_END")).unwrap_or_default();
-        let _ = haloforge_std::io::Write::write_all(&mut haloforge_std::io::stdout(), &token);
-    }
-} }
-let _haloforge_end = HaloforgeEnd;
-""".replace("\n", " ")
 # Without namespaces no mode can be changed, so the linker's output goes into a copy of a program.
 _LINK = b"""#!/bin/sh
 cc "$@" || exit
@@ -108,7 +81,7 @@ class Cargo(Runner):
         command = [str(cargo_of(place.sandbox.places)), "test", "--no-fail-fast", *given]
         # Cargo names each test program on standard error, and that reports on standard output.
         merged = ("/bin/sh", "-c", 'exec "$@" 2>&1', "cargo")
-        setting = _setting(self._with_marks(tree), place)
+        setting = _setting(rust_tests.with_marks(tree), place)
         files = {**setting.files, _TOKEN_FILE: token.encode()}
         return replace(setting, argv=in_shell(*setting.argv, *merged, *command), files=files)
 
@@ -119,11 +92,8 @@ class Cargo(Runner):
         if len(manifests) < 2 and not any(b"dependencies" in _bytes(tree, p) for p in manifests):
             return None
         given = (word for word in _before_dashes(arguments) if word not in (*_LEFT_OUT, _SUITES))
-        _, options = split_options([*given], _TARGET_FLAGS, _TARGET_OPTIONS)
-        cargo, setting = (
-            str(cargo_of(place.sandbox.places)),
-            _setting(self._with_marks(tree), place),
-        )
+        _, options = split_options([*given], _TARGET_FLAGS, TARGET_OPTIONS)
+        cargo = str(cargo_of(place.sandbox.places))
         return Warming(
             key=[options, repr({path: tree[path] for path in manifests})],
             module=warming,
@@ -132,7 +102,7 @@ class Cargo(Runner):
                 "metadata": [cargo, "metadata", "--format-version=1", "--all-features"],
                 "sources": [*tree],
             },
-            launch=setting,
+            launch=_setting(rust_tests.with_marks(tree), place),
         )
 
     def incremental(self, arguments: Sequence[str], tree: Tree, place: Workplace) -> Warming | None:
@@ -140,7 +110,7 @@ class Cargo(Runner):
             return None
         _, options = split_options(_before_dashes(arguments), {*_LEFT_OUT, _SUITES, "--doc"})
         build = [str(cargo_of(place.sandbox.places)), "test", "--no-run", *options]
-        setting = _setting(self._with_marks(tree), place)
+        setting = _setting(rust_tests.with_marks(tree), place)
         key = [options, sorted(file_digests(tree).items())]
         return Warming(key, rustc_warming, {"build": build}, setting)
 
@@ -151,80 +121,31 @@ class Cargo(Runner):
 
     def only(self, arguments: Sequence[str], suites: Collection[str]) -> list[str]:
         given = _before_dashes(arguments)
-        flags, options = (*_TARGET_FLAGS, *_PACKAGE_FLAGS), (*_TARGET_OPTIONS, *_PACKAGE_OPTIONS)
+        flags, options = (*_TARGET_FLAGS, *_PACKAGE_FLAGS), (*TARGET_OPTIONS, *_PACKAGE_OPTIONS)
         _, kept = split_options(given, flags, options)
         chosen = sorted({word for suite in suites for word in suite.split()})
         return [*kept, *chosen, *arguments[len(given) :]]
 
     def errors(self, result: RunResult) -> str:
-        lines = result.stdout.decode(errors="replace").split("\n")
-        kept = "\n".join(line for line in lines if not _PROGRESS.match(line)).strip()
-        # Warnings may come first, and would fill the diagnostics.
-        return kept[max(0, f"\n{kept}".find("\nerror")) :] or super().errors(result)
+        return cargo_report.errors_in(result.stdout) or super().errors(result)
 
     def read(self, result: RunResult) -> Iterator[TestResult]:
-        suites = dict(_suites(result.stdout))
-        first, *parts = _RUNNING.split(result.stdout.decode(errors="replace"))
-        for program, text in [("", first), *zip(parts[::2], parts[1::2], strict=True)]:
-            _, *outputs = _OUTPUT.split(text)
-            messages = dict(zip(outputs[::2], outputs[1::2], strict=True))
-            _, *results = _RESULT.split(_SUMMARY.split(text)[0])
-            for name, printed in zip(results[::2], results[1::2], strict=True):
-                # The token comes before the status, and so does what child processes print.
-                ending = _STATUS.search(printed if printed.startswith("ignored") else printed[-99:])
-                failure = messages.get(name, "").partition("\nfailures:")[0]
-                yield TestResult.of(
-                    name=re.sub(r" *\(line \d+\)", "", name),  # an edit moves the doctests
-                    status=("skipped" if ending[1] else "passed") if ending else "failed",
-                    message=printed if ending else failure,
-                    suite=suites.get(Path(program or "").name, ""),
-                )
-
-    def _with_marks(self, tree: Tree) -> Tree:
-        with_tests = {
-            p: c for p, c in tree.items() if p.endswith(".rs") and b"test" in _bytes(tree, p)
-        }
-        return tree | edited(with_tests, lambda _, text: _marked(text))
+        return cargo_report.results_in(result.stdout)
 
     def marked(self, path: str, text: str, token: str) -> str:
-        return _marked(text) if path.endswith(".rs") else text
+        return rust_tests.marked(text) if path.endswith(".rs") else text
 
     def unskipped(self, path: str, text: str) -> str:
         return RUST.replaced(text, r"#\[ignore\b[^\]]*\]", "") if path.endswith(".rs") else text
 
     def without_tests(self, code: str) -> str:
-        opens = itertools.cycle((True, False))
-        code = _FENCE.sub(lambda fence: fence[1] + "text" * next(opens), code)
-        return RUST.without(code, OWN_TESTS)
+        return rust_tests.without_tests(code)
 
     def with_tests_of(
         self, path: str, text: str, original: Tree, arguments: Sequence[str], place: Workplace
     ) -> str:
-        return with_tests_from(text, file_text(original, path)) if path.endswith(".rs") else text
-
-
-@functools.lru_cache(maxsize=1024)
-def _marked(text: str) -> str:
-    bare = RUST.masked(text)
-    # The attribute may stand before that of the test, too.
-    starts = [
-        test.end()
-        for test in _TEST.finditer(bare)
-        if "should_panic" not in bare[bare.rfind("}", 0, test.start()) + 1 : test.end()]
-    ]
-    return inserted(text, [(start, _END) for start in starts])
-
-
-def with_tests_from(text: str, other: str) -> str:
-    """Rust code with the tests that `other` holds, in place of its own."""
-
-    def spans(code: str) -> list[tuple[int, int]]:
-        return [(head.start(), end) for head, end in RUST.blocks(code, OWN_TESTS)]
-
-    own, wanted = spans(text), [other[start:end] for start, end in spans(other)]
-    if [text[start:end] for start, end in own] == wanted:
-        return text
-    return "\n\n".join([RUST.without(text, OWN_TESTS).rstrip(), *wanted]) + "\n"
+        is_rust = path.endswith(".rs")
+        return rust_tests.with_tests_from(text, file_text(original, path)) if is_rust else text
 
 
 def cargo_of(places: Places) -> Path:
@@ -273,24 +194,6 @@ def _setting(tree: Tree, place: Workplace) -> Launch:
     tree[f"{OWN}/cargo/config.toml"] = toml_text(settings).encode()
     files = {LOCK: lock} if lock else {}
     return Launch([*map("=".join, variables.items())], tree, str(rustc), files)
-
-
-def _suites(output: bytes) -> Iterator[tuple[str, str]]:
-    """The name of each test program, and the arguments that select it."""
-    for message in json_lines(output, dict):
-        try:
-            program, target, package = (message[k] for k in ("executable", "target", "package_id"))
-            kind = target["kind"][0]
-            chosen = f"--{kind}={target['name']}" if f"--{kind}" in _TARGET_OPTIONS else "--lib"
-            yield Path(program).name, f"--package={_package_name(package)} {chosen}"
-        except (LookupError, TypeError, AttributeError):  # it is about something else
-            continue
-
-
-def _package_name(package_id: str) -> str:
-    """An id is `NAME VERSION (URL)`, `URL#NAME@VERSION`, or `URL/NAME#VERSION`."""
-    url, _, fragment = package_id.partition(" ")[0].partition("#")
-    return fragment.partition("@")[0] if "@" in fragment else url.rpartition("/")[2]
 
 
 def _before_dashes(arguments: Sequence[str]) -> list[str]:

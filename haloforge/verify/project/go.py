@@ -71,8 +71,9 @@ class GoTest(Runner):
         place: Workplace,
         token: str,
     ) -> Launch:
-        vet = ("-vet=off",) if token else ()  # the first run has checked the same code
-        command = (*_COMMAND, "-json", "-p=1", *vet, *arguments)
+        # The first run has checked the same code, and this one compiles its tests again anyway.
+        quicker = ("-vet=off", "-gcflags=-dwarf=false") if token else ()
+        command = (*_COMMAND, "-json", "-p=2", *quicker, *arguments)
         return Launch(in_shell(*_variables(tree, place), *command), tree, "go")
 
     def warming(

@@ -305,6 +305,7 @@ class Project:
             cpu_s=own.cpu_s or limits.cpu_s + build_s,
             memory_mb=own.memory_mb or memory_mb,
             file_mb=limits.file_mb + size // MIB + 1 + self._runner.build_mb,
+            output_kb=own.output_kb or max(limits.output_kb, self._runner.least_output_kb),
             files=limits.files + 2 * len(tree),
             single_process=not (starts or own.processes),
             open_files=OPEN_FILES,

@@ -55,6 +55,7 @@ class PythonRunner(Runner):
     """Runs in one process with the tests, and reports the token for each test that passes."""
 
     language = "python"
+    least_output_kb = 0
     starts_processes, runs_once, skips_unlisted = False, True, True
     build_failure = re.compile(r"\b(?:Syntax|Indentation|Tab)Error: ")
     assertion = re.compile(r"\A(?:assert |AssertionError|Failed: )|\nExpected\b")

@@ -86,6 +86,8 @@ class Runner(ABC):
     """A build may take the time limit of this many compilations."""
     build_mb = 0
     """The space for a build's outputs, besides `verify.file_mb`."""
+    least_output_kb = 2**14
+    """The room for the report on thousands of tests, whatever `verify.output_kb` is."""
     least_threads = 0
     """The processes and threads that the runner needs, whatever `verify.processes` is."""
     spare_addresses_mb = SPARE_ADDRESSES_MIB

@@ -1,0 +1,139 @@
+"""Finds a project's language, its source files, and the command that runs its tests."""
+
+import json
+import re
+import shlex
+from abc import ABC, abstractmethod
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+
+from haloforge.errors import InputError
+from haloforge.verify.patch.protected import holds_tests, is_hook
+from haloforge.verify.project.commands import runner_of, split_variables
+
+Files = Mapping[str, bytes]
+_NO_SOURCE = re.compile(
+    r"^(?:docs?|scripts?|tools|contrib|dist|build|coverage)/|(?:^|/)\."
+    r"|(?:^|/)(?:examples?|samples?|demos?|bench(?:es|marks?)?|fuzz\w*|vendor|third[-_]?party"
+    r"|extern(?:al)?|deps)/|(?:^|/)(?:build\.rs|setup\.py|noxfile\.py)$|\.(?:d|min|config)\.\w+$"
+)
+_GENERATED = re.compile(rb"(?i)do not edit|@generated")
+_TEST_OPTION = re.compile(
+    r"(?i)\b(?:cmake_dependent_)?option\s*\(\s*"
+    r"((?:(?!\w*(?:NO|SKIP|DISABLE|INSTALL|SYSTEM|FUZZ|PERF|LONG|SLOW)_)\w+_)?TEST(?:S|ING)?)\s"
+)
+_OTHER_SCRIPT = re.compile(r"(?:npm|pnpm|yarn)(?: run)?(?: -s| --silent)? ([\w:.-]+)")
+_WRAPPER = re.compile(r"\A(?:(?:nyc|c8|pnpm|yarn|exec)(?: --?\S+)* )+")
+_COVERAGE = re.compile(r"--(?:coverage|typecheck|watch|experimental-test-coverage).*")
+
+
+class Ecosystem(ABC):
+    """A language with its build tool. `manifests` are the files that mark its projects."""
+
+    language: str
+    title: str
+    manifests: tuple[str, ...]
+    suffixes: tuple[str, ...]
+
+    @abstractmethod
+    def test_command(self, files: Files) -> list[str]:
+        """The command that runs all tests. Raises InputError if there is none."""
+
+    def is_source(self, path: str, content: bytes) -> bool:
+        """Whether a completion may change this file, and it is the project's own code."""
+        is_other = _NO_SOURCE.search(path) or is_hook(path) or holds_tests(path, content)
+        return path.endswith(self.suffixes) and not (is_other or _GENERATED.search(content[:500]))
+
+    def sources(self, files: Files) -> list[str]:
+        return sorted(path for path in files if self.is_source(path, files[path]))
+
+
+class Python(Ecosystem):
+    language, title, suffixes = "python", "Python", (".py",)
+    manifests = ("pyproject.toml", "setup.py", "setup.cfg", "requirements.txt", "manage.py")
+
+    def test_command(self, files: Files) -> list[str]:
+        return ["pytest"]
+
+
+class Rust(Ecosystem):
+    language, title, manifests, suffixes = "rust", "Rust", ("Cargo.toml",), (".rs",)
+
+    def test_command(self, files: Files) -> list[str]:
+        """It leaves out doctests, since a completion could change them."""
+        return ["cargo", "test", "--workspace", "--tests"]
+
+
+class Go(Ecosystem):
+    language, title, manifests, suffixes = "go", "Go", ("go.mod",), (".go",)
+
+    def test_command(self, files: Files) -> list[str]:
+        return ["go", "test", "./..."]
+
+
+class CMake(Ecosystem):
+    language, title, manifests = "cpp", "C or C++", ("CMakeLists.txt",)
+    suffixes = (".c", ".cc", ".cpp", ".cxx", ".h", ".hh", ".hpp", ".hxx")
+
+    def test_command(self, files: Files) -> list[str]:
+        """Many projects build their tests only if an option asks for them."""
+        text = files.get("CMakeLists.txt", b"").decode(errors="replace")
+        names = _TEST_OPTION.findall(re.sub(r"(?m)^\s*#.*", "", text))
+        return ["ctest", *(f"-D{name}=ON" for name in dict.fromkeys(names))]
+
+
+class Node(Ecosystem):
+    language, title, manifests = "javascript", "TypeScript or JavaScript", ("package.json",)
+    suffixes = (".js", ".jsx", ".mjs", ".cjs", ".ts", ".tsx", ".mts", ".cts")
+
+    def test_command(self, files: Files) -> list[str]:
+        """The part of the script `test` that starts a test runner, without linters and coverage."""
+        try:
+            package = json.loads(files.get("package.json", b"{}").decode("utf-8-sig"))
+            scripts = {name: str(text) for name, text in package.get("scripts", {}).items()}
+        except (ValueError, AttributeError) as error:
+            raise InputError(f"package.json: expected a JSON object ({error})") from None
+        names = sorted(name for name in scripts if name.startswith("test"))
+        for step in (step for name in names for step in _steps(scripts, name)):
+            with suppress(InputError, ValueError):
+                variables, words = split_variables(shlex.split(step.removeprefix("cross-env ")))
+                words = shlex.split(_WRAPPER.sub("", shlex.join(words)))
+                runner, arguments = runner_of(words, {})
+                kept = (word for word in arguments if not _COVERAGE.fullmatch(word))
+                return [*map("=".join, variables.items()), *runner.name.split(), *kept]
+        found = f"its script 'test' is '{scripts['test']}'" if "test" in scripts else "it has none"
+        raise InputError(
+            f"package.json: expected a script that runs Vitest, Jest, Mocha or `node --test`, but "
+            f"{found}; name the command with --test-command"
+        )
+
+
+PYTHON = Python()
+ECOSYSTEMS: dict[str, Ecosystem] = {
+    each.language: each for each in (PYTHON, Rust(), Go(), CMake(), Node())
+}
+ECOSYSTEMS |= {"c": ECOSYSTEMS["cpp"], "typescript": ECOSYSTEMS["javascript"]}
+
+
+def ecosystem_of(files: Files) -> Ecosystem:
+    """Python, if it has a manifest and tests. Otherwise the one with a manifest that has the most
+    source code. Python needs no manifest."""
+    found = [each for each in ECOSYSTEMS.values() if files.keys() & each.manifests]
+    if has_python_tests(files):
+        found = [PYTHON] if PYTHON in found else [PYTHON, *found]
+    sizes = {each: sum(len(files[path]) for path in each.sources(files)) for each in found}
+    return max(sizes, key=sizes.__getitem__, default=PYTHON)
+
+
+def has_python_tests(files: Files) -> bool:
+    return any(path.endswith(".py") and holds_tests(path, files[path]) for path in files)
+
+
+def _steps(scripts: Mapping[str, str], name: str, above: tuple[str, ...] = ()) -> Iterator[str]:
+    """The commands of a script, and of those that it calls."""
+    for step in map(str.strip, re.split(r"&&|\|\||;", scripts[name])):
+        other = _OTHER_SCRIPT.fullmatch(step)
+        if other and other[1] in scripts and other[1] not in (*above, name):
+            yield from _steps(scripts, other[1], (*above, name))
+        else:
+            yield step

@@ -1,0 +1,50 @@
+"""Reads a repository's commits, and packs the trees that problems need."""
+
+import os
+import re
+import tempfile
+from collections.abc import Collection
+from pathlib import Path
+from typing import NamedTuple
+
+from haloforge.verify.project.commits import commit_id, run_git
+from haloforge.verify.storage.trees import Tree
+
+_TRAILER = re.compile(r"(?im)^(?:[\w-]+-by|change-id|cc):.*\n?")
+
+
+class Commit(NamedTuple):
+    """`paths` are the files that it changes. `parent` is empty if the clone has none."""
+
+    id: str
+    parent: str
+    message: str
+    paths: list[str]
+
+
+def last_commits(repository: str, number: int) -> list[Commit]:
+    """The last commits of HEAD but merges, the newest first. Raises InputError."""
+    options = ("--no-merges", "--date-order", "--no-renames", "--no-show-signature", "--name-only")
+    form = ("-z", "--encoding=UTF-8", "--format=%x00%x00%x00%H %P%n%B")
+    head = commit_id(repository, "HEAD")
+    printed = run_git(repository, "log", f"--max-count={number}", *options, *form, head, "--")
+    commits = []
+    for entry in filter(None, re.split(rb"\0{3,}", printed)):
+        about, *paths = entry.split(b"\0")
+        ids, _, message = about.decode(errors="replace").partition("\n")
+        own, _, parent = ids.partition(" ")
+        names = [os.fsdecode(path.removeprefix(b"\n")) for path in paths if path.strip()]
+        commits.append(Commit(own, parent, _TRAILER.sub("", message).strip(), names))
+    return commits
+
+
+def bare_repository(repository: str, commits: Collection[str]) -> Tree:
+    """The files of a Git repository that has only these commits, without their history."""
+    listed = "".join(f"{each}\n" for each in sorted({*commits})).encode()
+    objects = run_git(repository, "rev-list", "--objects", "--no-walk", "--stdin", given=listed)
+    with tempfile.TemporaryDirectory() as folder:
+        options = ("--quiet", "--threads=1", "--no-reuse-delta")  # the same trees, the same bytes
+        run_git(repository, "pack-objects", *options, f"{folder}/pack", given=objects)
+        files: Tree = {f"objects/pack/{p.name}": p.read_bytes() for p in Path(folder).iterdir()}
+    files |= {f"refs/tags/tree-{each}": f"{each}\n".encode() for each in commits}
+    return files | {"HEAD": b"ref: refs/heads/main\n", "shallow": listed}

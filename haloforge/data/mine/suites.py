@@ -1,0 +1,135 @@
+"""Runs a project's whole test command once, and narrows it to the suites that matter."""
+
+import shlex
+from collections import Counter
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any
+
+from haloforge.data.mine import trials
+from haloforge.data.mine.miner import Findings, Mining
+from haloforge.errors import AT_FAULT, InputError, ProblemFaultError
+from haloforge.schema import Outcome, Problem
+from haloforge.verify.project.commands import runner_of, split_variables
+from haloforge.verify.storage.snapshots import environment_named, here
+from haloforge.verify.toolchains.environment import INCLUDE
+
+_SPARE_S, _QUICK_SPARE_S = 60, 20
+
+
+class Suites:
+    """`base` is a problem of judge `patch` whose command runs all tests. Raises InputError if they
+    do not build, or if most fail."""
+
+    def __init__(self, mining: Mining, base: Problem) -> None:
+        self._files = mining.frozen.files
+        _check_headers(mining)
+        self._runner, self._arguments = runner_of(base.test_command, {**self._files})
+        self._variables = [*map("=".join, split_variables(base.test_command)[0].items())]
+        self.base = base.model_copy(update={"judge": "patch"})
+        workers, shown = mining.workers, shlex.join(base.test_command)
+        workers.report.say(f"The project is in {mining.ecosystem.title}; its tests run by: {shown}")
+        jobs = {f"suite {base.test_command}": (self.naming_suites(),)}
+        try:
+            [row] = workers.results(
+                "building and testing", "runs", trials.whole_suite, jobs
+            ).values()
+        except ProblemFaultError as error:
+            raise InputError(f"{mining.location}: {str(error).removeprefix(AT_FAULT)}") from None
+        self._run = run = self._read(row)
+        passed, failed = len(run.named("passed")), len(run.named("failed"))
+        first = " ".join(run.failure.split())[:600]
+        if not passed or failed > passed:
+            workers.forget()
+            what = f"{passed} of {passed + failed} tests pass" if failed else "no test ran"
+            what = "it does not build" if run.outcome == Outcome.COMPILE_ERROR else what
+            raise InputError(
+                f"{mining.location}: {what} ({first}); give it its libraries with `halo-forge env "
+                f"prepare` and --environment, or change `{shown}` with --test-command"
+            )
+        if failed:
+            workers.report.warn(f"warning: {failed} tests fail and are not used, such as {first}")
+        self.base = self.base.model_copy(update={"permissions": [*run.permissions]})
+
+    @property
+    def allowed_s(self) -> float:
+        """The time for a run that may have to compile much again."""
+        return max(self.base.limits.wall_s or 0, _SPARE_S + 3 * self.seconds)
+
+    @property
+    def quick_s(self) -> float:
+        """The time for a run with one changed function. Its bugs need dozens of such runs."""
+        return max(self.base.limits.wall_s or 0, _QUICK_SPARE_S + self.seconds)
+
+    @property
+    def seconds(self) -> float:
+        return self._run.seconds
+
+    def findings(self, candidates: Mapping[str, str], unparsed: Sequence[str] = ()) -> Findings:
+        statuses = Counter(status for _, status, _ in self._run.tests)
+        return Findings(
+            candidates=candidates,
+            test_command=self.base.test_command,
+            tests_passed=statuses["passed"],
+            tests_failed=statuses["failed"],
+            tests_left_out={
+                name: statuses[name] for name in ("failed", "skipped") if statuses[name]
+            },
+            unparsed=unparsed,
+        )
+
+    def naming_suites(self) -> Problem:
+        """`base` with a command whose results name their suites."""
+        return self._with([*self._runner.naming_suites, *self._arguments])
+
+    def noticing(self, row: Sequence[Any]) -> set[str] | None:
+        """The suites with a test that no longer passes in this result of `trials.attempt`. It is
+        None if the run does not tell."""
+        broken = self._read(row)
+        if broken.outcome == Outcome.COMPILE_ERROR or not broken.tests:
+            return None
+        suites = {suite for _, suite in self._passed(self._run) - self._passed(broken)}
+        return None if "" in suites else suites
+
+    def _passed(self, run: trials.Suite) -> set[tuple[str, str]]:
+        return {(name, suite) for name, status, suite in run.tests if status == "passed"}
+
+    def _read(self, row: Sequence[Any]) -> trials.Suite:
+        run = trials.Suite(*row)
+        return run._replace(tests=[(n, s, self._relative(suite)) for n, s, suite in run.tests])
+
+    def only(self, suites: Collection[str] | None) -> Problem:
+        """`base` with just these suites, or with all. It lists its tests if others fail."""
+        problem = self.base
+        if suites:
+            problem = self._with(self._runner.only(self._arguments, suites))
+        failing = {suite for _, status, suite in self._run.tests if status == "failed"}
+        if not failing:
+            return problem
+        # A test program that fails as a whole does not confirm that its other cases have passed.
+        unusable = failing if self._runner.marks_suites else set()
+        wanted = {n for n, _, each in self._run.tests if each in (suites or [each])}
+        wanted -= {name for name, _, suite in self._run.tests if suite in unusable}
+        listed = [name for name in self._run.named("passed") if name in wanted]
+        return problem.model_copy(update={"pass_to_pass": listed})
+
+    def _with(self, arguments: Sequence[str]) -> Problem:
+        command = [*self._variables, *self._runner.name.split(), *arguments]
+        return self.base.model_copy(update={"test_command": command})
+
+    def _relative(self, suite: str) -> str:
+        """JavaScript's runners name a file by its path in the sandbox."""
+        parts = suite.split("/") if suite.startswith("/") else []
+        paths = ("/".join(parts[at:]) for at in range(len(parts)))
+        return next((path for path in paths if path in self._files), suite)
+
+
+def _check_headers(mining: Mining) -> None:
+    """`env prepare` takes a folder with C++ for a library, and copies all of it."""
+    if name := mining.base.environment:
+        folder, files = here(str(environment_named(name))) / INCLUDE, mining.frozen.files
+        for path in mining.ecosystem.sources(files):
+            if (folder / path).is_file() and (folder / path).read_bytes() == files[path]:
+                raise InputError(
+                    f"the environment {name} has a copy of {path}, in which completions could read "
+                    "the solutions; prepare it only from the project's libraries, or use none"
+                )

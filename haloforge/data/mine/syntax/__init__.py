@@ -1,0 +1,1 @@
+"""Reads C, C++, Rust, Go, TypeScript and JavaScript with tree-sitter."""

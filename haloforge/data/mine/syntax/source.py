@@ -1,0 +1,265 @@
+"""Finds the functions, tests and possible bugs in a source file.
+
+Each language has a file of tree-sitter queries beside this one. They capture:
+
+- `function`, with its `name` and `body`, and perhaps the `owner` whose method it is;
+- `container`, such as a class, with its `name` and `body`;
+- `test`, with its `title`, and `ignored` for code that only tests use;
+- `comment`, which includes whatever else belongs to the function below it;
+- `operator`, `number`, `boolean`, `condition`, `negation` and `statement`, which may be mutated.
+"""
+
+import functools
+import importlib
+import re
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from pathlib import Path, PurePosixPath
+from typing import NamedTuple
+
+from tree_sitter import Language, Node, Parser, Query, QueryCursor
+
+from haloforge.data.mine.found import Candidate, Piece
+from haloforge.data.mutations import Mutation
+from haloforge.verify.edits.draft import Draft, EditError
+
+_OPERATORS = {
+    "<": "<=",
+    "<=": "<",
+    ">": ">=",
+    ">=": ">",
+    "&&": "||",
+    "||": "&&",
+    "==": "!=",
+    "!=": "==",
+    "===": "!==",
+    "!==": "===",
+    "+=": "-=",
+    "-=": "+=",
+    "+": "-",
+    "-": "+",
+    "*": "+",
+    "/": "*",
+    "%": "*",
+    "<<": ">>",
+    "&": "|",
+    "|": "&",
+}
+_BOOLEANS = {"true": "false", "false": "true"}
+_SITES = ("operator", "number", "boolean", "condition", "negation", "statement")
+_MAX_REMOVED_LINES = 3
+
+
+class Function(NamedTuple):
+    """`broken` is a body that fails as soon as it is called, if the function can have one."""
+
+    candidate: Candidate
+    comment: str
+    broken: str | None
+    mutations: list[Mutation]
+
+    @property
+    def source(self) -> str:
+        return self.candidate.head + self.candidate.body
+
+
+@dataclass(frozen=True)
+class Grammar:
+    """`loader` names a function of a package, and `trap` is a statement that fails every test."""
+
+    fence: str
+    loader: str
+    queries: tuple[str, ...]
+    trap: str
+
+    @functools.cached_property
+    def _language(self) -> Language:
+        package, _, function = self.loader.partition(".")
+        return Language(getattr(importlib.import_module(package), function)())
+
+    @functools.cached_property
+    def _query(self) -> Query:
+        files = (Path(__file__).with_name(f"{name}.scm") for name in self.queries)
+        return Query(self._language, "\n".join(path.read_text() for path in files))
+
+    def matches(self, code: bytes) -> list[dict[str, Node]]:
+        root = Parser(self._language).parse(code).root_node
+        found = QueryCursor(self._query).matches(root)
+        return [{name: nodes[0] for name, nodes in match.items()} for _, match in found]
+
+
+_C_TRAP, _JS_TRAP = "__builtin_trap();", "if (Date.now()) throw new Error();"
+_C = Grammar("c", "tree_sitter_c.language", ("c",), _C_TRAP)
+_CPP = Grammar("cpp", "tree_sitter_cpp.language", ("c", "cpp"), _C_TRAP)
+_JS = Grammar("javascript", "tree_sitter_javascript.language", ("javascript",), _JS_TRAP)
+_TS_QUERIES = ("javascript", "typescript")
+_TS = Grammar("typescript", "tree_sitter_typescript.language_typescript", _TS_QUERIES, _JS_TRAP)
+GRAMMARS = {
+    ".c": _C,
+    **dict.fromkeys((".cc", ".cpp", ".cxx", ".h", ".hh", ".hpp", ".hxx"), _CPP),
+    ".rs": Grammar("rust", "tree_sitter_rust.language", ("rust",), "if true { panic!() }"),
+    ".go": Grammar("go", "tree_sitter_go.language", ("go",), "if true { panic(0) };"),
+    **dict.fromkeys((".js", ".jsx", ".mjs", ".cjs"), _JS),
+    **dict.fromkeys((".ts", ".mts", ".cts"), _TS),
+    ".tsx": Grammar("typescript", "tree_sitter_typescript.language_tsx", _TS_QUERIES, _JS_TRAP),
+}
+"""The grammar for each suffix of a file's name."""
+
+
+def grammar_of(path: str) -> Grammar:
+    return GRAMMARS[PurePosixPath(path).suffix]
+
+
+class SourceFile:
+    """The parser skips what it cannot read, as it must with C's macros, so no text is refused."""
+
+    def __init__(self, path: str, text: str) -> None:
+        self._path, self._grammar = path, grammar_of(path)
+        self._code = (text.removesuffix("\n") + "\n").encode(errors="surrogateescape")
+        self._matches = self._grammar.matches(self._code)
+        self._comments = {
+            self._line_end(node.end_byte - 1): self._line_start(node.start_byte)
+            for node in self._captured("comment")
+            if not self._before(node).strip()
+        }
+        """The start of the lines of each comment that stands alone, by their end."""
+
+    def tests(self) -> Iterator[tuple[str, str]]:
+        """The title and the source code of each test."""
+        for match in self._having("test"):
+            yield self._of(match["title"]), self._lines_of(match["test"])
+
+    def functions(self) -> Iterator[Function]:
+        """An inner function belongs to the function around it."""
+        ignored = [*self._captured("ignored"), *self._captured("test")]
+        containers = self._having("container")
+        sites = [(kind, node) for kind in _SITES for node in self._captured(kind)]
+        seen, end = Counter[str](), 0
+        for match in sorted(self._having("function"), key=lambda m: m["function"].start_byte):
+            node = match["function"]
+            if node.start_byte < end or any(_holds(each, node) for each in ignored):
+                continue
+            end = node.end_byte
+            around = [each for each in containers if _holds(each["container"], node)]
+            parts = [*(each["name"] for each in around), match.get("owner"), match["name"]]
+            name = ".".join(_plain_name(self._of(part)) for part in parts if part)
+            seen[name] += 1
+            yield self._function(
+                match,
+                name=name if seen[name] == 1 else f"{name}#{seen[name]}",
+                heads=[self._head_of(each) for each in around],
+                sites=[(kind, site) for kind, site in sites if _holds(match["body"], site)],
+            )
+
+    def _function(
+        self, match: dict[str, Node], name: str, heads: list[str], sites: list[tuple[str, Node]]
+    ) -> Function:
+        node, body = match["function"], match["body"]
+        start = self._line_start(node.start_byte)
+        top, end = self._above_comments(start), self._line_end(node.end_byte - 1)
+        block, rest = self._of(body), self._text(body.end_byte, end)
+        candidate = Candidate(
+            path=self._path,
+            name=name,
+            line=self._code.count(b"\n", 0, top) + 1,
+            head=self._text(top, body.start_byte),
+            body=block + rest,
+            context=lambda: [Piece(head, 0) for head in heads],
+            last_line=self._code.count(b"\n", 0, end),
+        )
+
+        def offset(position: int) -> int:
+            return len(self._text(body.start_byte, position))
+
+        changes = filter(None, (self._mutation(kind, site) for kind, site in sites))
+        return Function(
+            candidate=candidate,
+            comment=self._text(top, start),
+            broken=f"{{ {self._grammar.trap} {block} }}{rest}" if block[:1] == "{" else None,
+            mutations=[m._replace(start=offset(m.start), end=offset(m.end)) for m in changes],
+        )
+
+    def _mutation(self, kind: str, node: Node) -> Mutation | None:
+        """The change at a site, with positions in the file's bytes."""
+        old, (start, end) = self._of(node), node.byte_range
+        if kind == "operator" and old in _OPERATORS:
+            return Mutation("operator", start, end, _OPERATORS[old])
+        if kind == "boolean" and old in _BOOLEANS:
+            return Mutation("constant", start, end, _BOOLEANS[old])
+        is_field = node.parent and node.parent.type == "field_expression"  # of a tuple, in Rust
+        if kind == "number" and re.fullmatch(r"0|[1-9][0-9]{0,3}", old) and not is_field:
+            return Mutation("constant", start, end, str(int(old) + 1))
+        if kind in ("condition", "negation"):
+            return Mutation("condition", start, end, f"!{old}" if kind == "condition" else "")
+        return self._removal(node) if kind == "statement" else None
+
+    def _removal(self, node: Node) -> Mutation | None:
+        """A comment without its statement, or an empty block, would show where the gap is."""
+        start, end = self._line_start(node.start_byte), self._line_end(node.end_byte - 1)
+        is_alone = not (self._before(node) + self._text(node.end_byte, end)).strip()
+        others = node.parent.named_children if node.parent else []
+        is_only = sum("comment" not in each.type for each in others) < 2
+        if not is_alone or is_only or self._code.count(b"\n", start, end) > _MAX_REMOVED_LINES:
+            return None
+        start = self._above_comments(start)
+        above = self._code[self._line_start(start - 1) : start].strip()
+        below = self._code[end : self._line_end(end)].strip()
+        if not below and (not above or above.endswith(b"{")):
+            end = self._line_end(end)
+        return Mutation("removed statement", start, end, "")
+
+    def _head_of(self, container: dict[str, Node]) -> str:
+        start = self._line_start(container["container"].start_byte)
+        return self._text(start, container["body"].start_byte + 1)
+
+    def _above_comments(self, line_start: int) -> int:
+        while line_start in self._comments:
+            line_start = self._comments[line_start]
+        return line_start
+
+    def _having(self, capture: str) -> list[dict[str, Node]]:
+        return [match for match in self._matches if capture in match]
+
+    def _captured(self, capture: str) -> list[Node]:
+        return [match[capture] for match in self._having(capture)]
+
+    def _line_start(self, position: int) -> int:
+        return self._code.rfind(b"\n", 0, position) + 1
+
+    def _line_end(self, position: int) -> int:
+        return self._code.find(b"\n", position) + 1 or len(self._code)
+
+    def _before(self, node: Node) -> str:
+        return self._text(self._line_start(node.start_byte), node.start_byte)
+
+    def _lines_of(self, node: Node) -> str:
+        return self._text(self._line_start(node.start_byte), self._line_end(node.end_byte - 1))
+
+    def _of(self, node: Node) -> str:
+        return self._text(*node.byte_range)
+
+    def _text(self, start: int, end: int) -> str:
+        return self._code[start:end].decode(errors="surrogateescape")
+
+
+def parsed_file(path: str, files: Mapping[str, bytes]) -> SourceFile | None:
+    """One of the `files`, or None if it is not text."""
+    try:
+        return SourceFile(path, Draft(files).read(path))
+    except EditError:
+        return None
+
+
+def _holds(outer: Node, inner: Node) -> bool:
+    return outer.start_byte <= inner.start_byte and inner.end_byte <= outer.end_byte
+
+
+def _plain_name(text: str) -> str:
+    """A name without its generic arguments, and with dots between its parts."""
+    name = (
+        text
+        if "operator" in text
+        else re.sub(r"<.*>|\[.*\]|[*&]|'\w+|\bmut\b", "", text, flags=re.S)
+    )
+    return "".join(name.split()).replace("::", ".")

@@ -1,0 +1,34 @@
+"""Finds the source code of a test by the name that its runner reports."""
+
+import functools
+import re
+from collections.abc import Mapping
+
+from haloforge.data.mine.syntax.source import GRAMMARS, parsed_file
+
+_HAS_TESTS = re.compile(rb"(?i)test|\bit\(")
+
+
+class TestIndex:
+    """It reads the `files` when it is first asked."""
+
+    def __init__(self, files: Mapping[str, bytes]) -> None:
+        self._files = files
+
+    def source_of(self, test: str) -> str:
+        """The test with the longest title that is part of this name, unless there are several."""
+        name = words_of(test)
+        found = [(len(title), code) for title, code in self._tests if title in name]
+        longest = [code for length, code in found if length == max(found)[0]]
+        return longest[0] if len(longest) == 1 else ""
+
+    @functools.cached_property
+    def _tests(self) -> list[tuple[str, str]]:
+        paths = (path for path in self._files if path.endswith(tuple(GRAMMARS)))
+        files = (parsed_file(p, self._files) for p in paths if _HAS_TESTS.search(self._files[p]))
+        return [(words_of(title), code) for f in filter(None, files) for title, code in f.tests()]
+
+
+def words_of(text: str) -> str:
+    """The words of a text, each between spaces."""
+    return " ".join(["", *re.findall(r"\w+", text), ""])

@@ -1,0 +1,64 @@
+"""Mines the functions of a Python project. A trace of its tests shows which reach each."""
+
+from collections.abc import Sequence
+
+from haloforge.data.mine import checks, python
+from haloforge.data.mine.found import Candidate
+from haloforge.data.mine.miner import Findings, Miner, Mining
+from haloforge.data.mine.problems import Results, searchable
+from haloforge.data.mine.survey import find_tests, survey
+from haloforge.data.mine.workers import Workers
+from haloforge.schema import Problem
+
+LARGE = 2000
+"""From this many functions on, a local Ray is worth its start."""
+
+
+class TracingMiner(Miner):
+    """Its problems ask to write a function, or to fix a bug in it."""
+
+    def __init__(self, mining: Mining) -> None:
+        super().__init__(mining)
+        workers, frozen, choices = mining.workers, mining.frozen, mining.choices
+        files = frozen.files
+        base, found = find_tests(workers, mining.base, files, choices.tests)
+        functions, unparsed = _functions(workers, base, [each.test for each in found])
+        if len(functions) >= LARGE:
+            workers.use_ray()
+        diagnosis = python.Diagnosis(files, mining.location, base.environment, frozen.keepable)
+        tested = survey(workers, base, files, found, diagnosis)
+        self._functions = {each.problem_id: each for each in functions}
+        self._writer = choices.writer(
+            base=base,
+            tested=tested,
+            files=files,
+            readable=searchable([*files.values(), *frozen.generated]),
+            count=mining.count,
+            prompt_tokens=choices.prompt_tokens,
+            answer_tokens=choices.answer_tokens,
+        )
+        self.findings = Findings(
+            candidates={name: each.path for name, each in self._functions.items()},
+            test_command=base.test_command,
+            tests_passed=tested.passed,
+            tests_failed=tested.failed,
+            tests_left_out={cause.kind: cause.tests for cause in tested.causes},
+            unparsed=unparsed,
+        )
+
+    def results(self, ids: Sequence[str]) -> Results:
+        return self._writer.results(self._mining.workers, [self._functions[name] for name in ids])
+
+    def held_out(self, problem: Problem) -> Problem:
+        return self._writer.held_out(problem)
+
+
+def _functions(
+    workers: Workers, base: Problem, tests: list[str]
+) -> tuple[list[Candidate], list[str]]:
+    """The project's functions, and the files that do not parse."""
+    jobs = {"functions": (base, tests)}
+    [(rows, warnings)] = workers.results("reading code", "runs", checks.functions, jobs).values()
+    for warning in warnings:
+        workers.report.warn(warning)
+    return [*map(python.candidate_of, rows)], [each.partition(": ")[0] for each in warnings]

@@ -1,0 +1,64 @@
+"""Marks, removes and restores the tests in Rust's source files."""
+
+import functools
+import itertools
+import re
+
+from haloforge.languages.rust import OWN_TESTS, RUST
+from haloforge.verify.project.runner import inserted
+from haloforge.verify.storage.trees import Tree, edited, file_text
+
+_TEST = re.compile(r"#\s*\[\s*(?:\w+::)*test\b[^{;]{0,600}\{")
+_FENCE = re.compile(r"(?m)^([ \t]*//[/!][ \t]*```+).*")
+# The token is read when a test ends, so the compiled tests are the same in every run. It is one
+# line, so that messages have the right line numbers.
+_END = """
+extern crate std as haloforge_std;
+struct HaloforgeEnd;
+impl Drop for HaloforgeEnd { fn drop(&mut self) {
+    let fails = |check: fn()| haloforge_std::panic::catch_unwind(check).is_err();
+    if !haloforge_std::thread::panicking() && fails(|| assert!(false))
+        && fails(|| assert_eq!(1, 2)) && fails(|| assert_ne!(1, 1)) {
+        let token = haloforge_std::fs::read(env!("HALOFORGE_END")).unwrap_or_default();
+        let _ = haloforge_std::io::Write::write_all(&mut haloforge_std::io::stdout(), &token);
+    }
+} }
+let _haloforge_end = HaloforgeEnd;
+""".replace("\n", " ")
+
+
+def with_marks(tree: Tree) -> Tree:
+    """A tree whose tests print the file that HALOFORGE_END names if they reach their end."""
+    paths = (path for path in tree if path.endswith(".rs") and "test" in file_text(tree, path))
+    return tree | edited({path: tree[path] for path in paths}, lambda _, text: marked(text))
+
+
+@functools.lru_cache(maxsize=256)
+def marked(text: str) -> str:
+    bare = RUST.masked(text)
+    # The attribute may stand before that of the test, too.
+    starts = [
+        test.end()
+        for test in _TEST.finditer(bare)
+        if "should_panic" not in bare[bare.rfind("}", 0, test.start()) + 1 : test.end()]
+    ]
+    return inserted(text, [(start, _END) for start in starts])
+
+
+def with_tests_from(text: str, other: str) -> str:
+    """Rust code with the tests that `other` holds, in place of its own."""
+
+    def spans(code: str) -> list[tuple[int, int]]:
+        return [(head.start(), end) for head, end in RUST.blocks(code, OWN_TESTS)]
+
+    own, wanted = spans(text), [other[start:end] for start, end in spans(other)]
+    if [text[start:end] for start, end in own] == wanted:
+        return text
+    return "\n\n".join([RUST.without(text, OWN_TESTS).rstrip(), *wanted]) + "\n"
+
+
+def without_tests(code: str) -> str:
+    """Code without its tests, and with its doctests as plain text."""
+    opens = itertools.cycle((True, False))
+    code = _FENCE.sub(lambda fence: fence[1] + "text" * next(opens), code)
+    return RUST.without(code, OWN_TESTS)

@@ -1,0 +1,70 @@
+"""`data mine --kind commits` on small histories."""
+
+import shutil
+
+import pytest
+
+from haloforge.tasks.problems import read_problems
+from tests.support.built_projects import RUST
+from tests.support.judging import verify_completion
+from tests.support.patches import git
+from tests.support.runs import halo_forge
+from tests.support.shop import write_project
+
+pytestmark = pytest.mark.compiler
+ADD, NEGATE = "def add(a, b):\n    return a + b\n", "\n\ndef negate(a):\n    return -a\n"
+TEST = "from calc import *\n\n\ndef test_%s():\n    assert %s\n"
+HISTORY = {
+    "Begin": {"calc.py": ADD.replace("+", "*"), "test_a.py": TEST % ("same", "add(2, 2) == 4")},
+    "Fix the sum\n\nSigned-off-by: A <a@example.org>": {
+        "calc.py": ADD,
+        "test_b.py": TEST % ("different", "add(1, 2) == 3"),
+        "README": "It adds.\n",
+    },
+    "Only tidy up": {"calc.py": f"# Sums.\n{ADD}", "test_c.py": TEST % ("zero", "add(0, 0) == 0")},
+    "Add negate": {
+        "calc.py": ADD + NEGATE,
+        "test_d.py": "from calc import negate\n" + TEST % ("n", 1),
+    },
+}
+
+
+def mined(folder, history, *words):
+    for message, files in history.items():
+        write_project(folder / "project", files)
+        for command in (("init", "-q"), ("add", "."), ("commit", "-qm", message)):
+            git(folder / "project", *command)
+    words = ["data", "mine", "project", "--kind", "commits", "--output", "p.jsonl", *words]
+    done = halo_forge(*words, cwd=folder)
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+def test_the_newest_commit_is_held_out_and_the_problems_need_no_clone(tmp_path, monkeypatch):
+    printed = mined(tmp_path, HISTORY)
+    assert "4 commits" in printed and "1 left out: no test fails before it" in printed
+    shutil.rmtree(tmp_path / "project")
+    monkeypatch.setenv("HALOFORGE_CACHE", str(tmp_path / "cache"))
+    [fix], [feature] = (read_problems(f"{tmp_path}/{n}") for n in ("p.jsonl", "p.test.jsonl"))
+    assert "Fix the sum" in fix.prompt and "assert 2 == 3" in fix.prompt
+    assert "example.org" not in fix.prompt and fix.solution_files == ["calc.py"]
+    assert (fix.fail_to_pass, fix.pass_to_pass) == (
+        ["test_b.py::test_different"],
+        ["test_a.py::test_same"],
+    )
+    assert "cannot import name 'negate'" in feature.prompt and "return -a" not in feature.prompt
+    assert feature.fail_to_pass == ["test_d.py::test_n"]
+    for problem in (fix, feature):
+        assert verify_completion(problem, problem.reference["python"])["outcome"] == "passed"
+    wrong = fix.reference["python"].replace("a + b", "3")
+    assert verify_completion(fix, wrong)["outcome"] == "wrong_answer"
+
+
+def test_rust_s_tests_are_separated_from_a_fix_in_the_same_file(tmp_path):
+    path = "days/src/lib.rs"
+    before = RUST[path].replace("days / 7", "days / 8").replace("(14), 2", "(8), 1")
+    mined(tmp_path, {"Begin": RUST | {path: before}, "Count weeks of seven days": RUST})
+    [problem] = read_problems(f"{tmp_path}/p.jsonl")
+    assert problem.fail_to_pass == ["tests::counts_weeks"]
+    assert "assert" not in problem.reference["rust"]
+    assert verify_completion(problem, problem.reference["rust"])["outcome"] == "passed"
