@@ -138,14 +138,14 @@ def mine_command(
     test_command: str = "",
     **options: Any,
 ) -> None:
-    """Turns a project's tested functions or its commits into problems.
+    """Turns a project's functions or commits into problems.
 
     PROJECT is a folder or a .tar.gz archive in Python, C or C++ (with CMake), Rust, Go, TypeScript
     or JavaScript. It is not changed. Held-out problems and a copy of the project are written beside
     the output. A stopped command resumes when it is repeated.
 
     \b
-    Examples:
+    Example:
         halo-forge data mine ../toolz --output problems.jsonl
         halo-forge data mine ../strsim-rs --kind bugs --limit 30 --output bugs.jsonl
         halo-forge data mine ../sqlparse --kind commits --output commits.jsonl

@@ -19,21 +19,17 @@ from haloforge.verify.project.runner import (
     split_options,
 )
 from haloforge.verify.project.warming import go as warming
-from haloforge.verify.storage.trees import Tree, file_text
+from haloforge.verify.storage.trees import Tree, edited, file_text
 from haloforge.verify.toolchains.environment import GO_MODULES
 from haloforge.verify.workplaces import Workplace
 
 _TEST = re.compile(r"^func Test\w*\(\s*([A-Za-z]\w*) \*testing\.T\s*\)\s*\{", re.M)
 _SKIP = r"(?m)^\t\w+\.Skip(?:Now)?\([^()]*\)$"  # gofmt indents a conditional one further
-_END = """
-defer func() {
-    if reason := recover(); reason != nil {
-        %(t)s.Error(reason)
-    } else if !%(t)s.Failed() && !%(t)s.Skipped() {
-        %(t)s.Error("%(token)s at the end of", %(t)s.Name())
-    }
-}()
-"""
+# It is one line, so that messages have the right line numbers.
+_END = (
+    " defer func() { if !%(t)s.Failed() && !%(t)s.Skipped() {"
+    ' %(t)s.Log("%(token)s at the end of", %(t)s.Name()) } }();'
+)
 _VARIABLES = (
     "GOPROXY=off",
     "GOTOOLCHAIN=local",
@@ -57,6 +53,7 @@ _MARKED = re.compile(r" at the end of (\S+)$")
 class GoTest(Runner):
     name, language = "go test", "go"
     compilations, build_mb, least_threads = 3, 512, 128
+    runs_once, marks_every_test = True, False
     build_failure = re.compile(r"\[(?:build|setup) failed\]")
     assertion = re.compile(r"\A(?!.*^panic: )", re.S | re.M)
 
@@ -71,9 +68,10 @@ class GoTest(Runner):
         place: Workplace,
         token: str,
     ) -> Launch:
-        # The first run has checked the same code, and this one compiles its tests again anyway.
-        quicker = ("-vet=off", "-gcflags=-dwarf=false") if token else ()
-        command = (*_COMMAND, "-json", "-p=2", *quicker, *arguments)
+        if token:
+            tests = {path: tree[path] for path in tree if path.endswith("_test.go")}
+            tree = tree | edited(tests, lambda path, text: self.marked(path, text, token))
+        command = (*_COMMAND, "-json", "-p=2", *arguments)
         return Launch(in_shell(*_variables(tree, place), *command), tree, "go")
 
     def warming(
@@ -123,7 +121,11 @@ class GoTest(Runner):
                 marked = _MARKED.search(line)
                 output[f"{package}.{marked[1] if marked else event.get('Test')}"].append(line)
         for name, status in statuses.items():
-            message = "".join(output[name]) if status else f"panic: {UNFINISHED}"
+            # A test has reached its end before its parallel subtests fail.
+            lines = (
+                line for line in output[name] if status == "passed" or not _MARKED.search(line)
+            )
+            message = "".join(lines) if status else f"panic: {UNFINISHED}"
             yield TestResult.of(name, status, message, packages[name])
 
     def unskipped(self, path: str, text: str) -> str:

@@ -214,7 +214,8 @@ def test_each_setting_and_option_that_is_a_text_is_known_to_be_read_or_not():
                 if text and option.name not in known and "__" not in str(option.name):
                     others.add(option.name)
     others -= {"backend", "topic", "writer"}  # of `data generate`, which no job runs
-    others -= {"keep", "pytest_args", "variables"}  # of `data mine`; paths are in the project
+    # These belong to `data mine`, and their paths are in the project.
+    others -= {"keep", "pytest_args", "variables", "test_command"}
     others -= {"question"}  # of `data sql-prompt`
     others -= {"name", "extras", "requirements", "without", "repos"}  # of `env prepare`
     assert others == {"address", "assignments", "fields", "language", "parts", "suites", "tests"}
