@@ -68,7 +68,9 @@ def _files(folder: str, known: set[str], ignored: set[str], left_out: list[str])
         for entry in [*os.scandir(f"{PROJECT}/{folder}")]:
             path = folder + entry.name
             is_ignored = is_all_ignored or path in ignored or f"{path}/" in ignored
-            if path not in known and (is_ignored or entry.name in _NEVER_MEANT):
+            is_cargos = path == "target" and os.access(f"{entry.path}/.rustc_info.json", os.F_OK)
+            is_ours = entry.name in _NEVER_MEANT or folder.startswith(".haloforge/")
+            if path not in known and (is_ignored or is_cargos or is_ours):
                 continue
             is_wanted = path in known or (
                 path.isprintable() and not _BY_TOOLS.fullmatch(entry.name)
