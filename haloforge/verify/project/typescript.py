@@ -1,7 +1,9 @@
 """Runs a project's own TypeScript compiler."""
 
+from haloforge.errors import InfraError
 from haloforge.sandbox.box_files import TREE
 from haloforge.sandbox.limits import BoxLimits
+from haloforge.verify.judges.judgement import last_words
 from haloforge.verify.project.runner import in_shell
 from haloforge.verify.storage.trees import Tree, packed
 from haloforge.verify.toolchains.environment import NODE
@@ -23,11 +25,16 @@ _LIMITS = BoxLimits(
 
 
 def type_errors(tree: Tree, place: Workplace) -> int:
-    """The number of errors, which is 0 if the project has no compiler or no tsconfig.json."""
+    """The number of errors, which is 0 if the project has no compiler or no tsconfig.json. Raises
+    InfraError if the compiler itself fails."""
     environment = place.environment
     if not (environment and environment.has(_COMPILER) and "tsconfig.json" in tree):
         return 0
     files = {TREE: packed({**tree, "node_modules": str(environment.folder / NODE)})}
     compiler = str(environment.folder / _COMPILER)
     argv = in_shell("node", compiler, "--noEmit", "--skipLibCheck", "--pretty", "false")
-    return place.sandbox.run(argv, files, b"", _LIMITS, "node").stdout.count(b": error TS")
+    result = place.sandbox.run(argv, files, b"", _LIMITS, "node")
+    errors = result.stdout.count(b"error TS")
+    if result.killed or not (errors or result.clean):
+        raise InfraError(f"TypeScript's compiler {last_words(result)}")
+    return errors
