@@ -6,6 +6,7 @@ from typing import Any
 from haloforge.model.lora import Update
 from haloforge.model.merge import merged_tensors
 from haloforge.rollout.cpu_experts import RepackExperts
+from haloforge.rollout.cpu_sharing import share_equal_rows
 
 
 class CpuWeights(RepackExperts):
@@ -16,3 +17,6 @@ class CpuWeights(RepackExperts):
         update = Update.of(Path(base), Path(adapter))
         tensors = merged_tensors(Path(base), update, dtype, unbiased=True)
         self.reload_weights(weights_iterator=tensors)
+
+    def share_equal_rows(self: Any) -> None:
+        share_equal_rows(self.get_model())

@@ -205,6 +205,8 @@ class VllmEngine(Engine):
         """vLLM warms a model up on a GPU, but on a CPU a missing kernel fails at the first
         request."""
         if self._on_cpu:
+            if not self._lora_rank:
+                await self._llm.collective_rpc("share_equal_rows")
             try:
                 scores = await self.score([1, 2])
             except Exception as error:  # whatever the kernel raised

@@ -99,6 +99,18 @@ def test_tokens_come_with_the_probability_that_they_were_drawn_with(pool, polici
     assert 0 < answer["num_tokens"] == len(written)
 
 
+@VLLM
+def test_samples_that_share_rows_are_those_that_each_gets_alone(pool, policies):
+    sampling = GREEDY.model_copy(update={"temperature": 0.7, "max_tokens": 12, "logprobs": True})
+    prompts = [prompt._replace(seed=str(seed)) for prompt in PROMPTS[:2] for seed in range(4)]
+    generate = pool.engines[0].generate.remote
+    together = ray.get([generate(prompt, sampling, policies[1]) for prompt in prompts])
+    for prompt, shared in zip(prompts, together, strict=True):
+        alone = ray.get(generate(prompt, sampling, policies[1]))
+        assert shared["token_ids"] == alone["token_ids"]
+        assert shared["logprobs"] == pytest.approx(alone["logprobs"], abs=1e-3)
+
+
 def test_each_part_of_a_partial_rollout_has_the_probabilities_of_its_policy(
     pool, policies, tmp_path
 ):
