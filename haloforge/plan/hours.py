@@ -7,7 +7,7 @@ policies.
 """
 
 import json
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from math import ceil, exp
 from pathlib import Path
 from statistics import NormalDist
@@ -176,18 +176,25 @@ def stages_of(
     scored = len(read_source(raft.eval_prompts, settings)) if raft.eval_prompts else 0
     scores = ceil(raft.cycles / raft.eval_every) + 1
     held_out = stage("held-out score", scores, scored * raft.eval_samples)
-    return [
-        stage("benchmark", 3 if rows else 2, measured),
+    sft = stage("SFT", 1, learned=rows * (tuned.epochs or epochs))
+    cycle = stage(
+        "RAFT cycle",
+        raft.cycles,
+        samples,
+        learned=kept * (raft.passes or epochs),
+        is_short=raft.problems_per_cycle is not None,
+    )
+    stages = [
+        stage("benchmark", 2 + bool(rows) + settings.control, measured),
         *([held_out] if scored else []),
-        *([stage("SFT", 1, learned=rows * (tuned.epochs or epochs))] if rows else []),
-        stage(
-            "RAFT cycle",
-            raft.cycles,
-            samples,
-            learned=kept * (raft.passes or epochs),
-            is_short=raft.problems_per_cycle is not None,
-        ),
+        *([sft] if rows else []),
+        cycle,
     ]
+    if settings.control and sft.train:  # it trains at SFT's speed, for at most RAFT's time
+        hours = sum(each.times * (each.hours or 0) for each in (held_out, cycle))
+        tokens = sft.trained_tokens * hours / sft.train
+        stages.append(replace(sft, name="control", trained_tokens=tokens, train=hours))
+    return stages
 
 
 def longest_tokens(settings: Settings, samples: int, mean: float) -> float:

@@ -273,6 +273,16 @@ def test_hours_are_work_by_rate():
     assert [stage.hours for stage in unknown] == [None] * 3
 
 
+def test_a_control_adds_the_hours_of_raft_and_a_benchmark():
+    chosen = settings(*ONE_GPU, "control=true", "raft.eval_prompts=starter/validation")
+    rates = Rates(engine=1000, trainer=500, programs=5, answer_tokens=100)
+    stages = stages_of(chosen, place(Cluster(24, 1, 24), 1), 24, rates)
+    benchmark, held_out, _, cycle, control = stages
+    assert benchmark.times == 4
+    assert control.hours == pytest.approx(6 * held_out.hours + 5 * cycle.hours)
+    assert control.trained_tokens == pytest.approx(control.hours * 3600 * 500)
+
+
 def test_trainers_without_a_row_save_no_time():
     chosen = settings("raft.limit=10", "benchmark.limit=5", "raft.epochs=1")
     rates = Rates(engine=1000, trainer=500, programs=5, answer_tokens=100)
