@@ -155,6 +155,8 @@ def mine_command(
         raise InputError("--bugs-per-function and --edit-format need --kind bugs")
     if kind != "commits" and commits != 300:
         raise InputError("--commits needs --kind commits")
+    if kind == "commits" and (keep or answer_tokens != 512):
+        raise InputError("--keep and --answer-tokens cannot be used with --kind commits")
     if wrong := [each for each in variables if not re.match(r"[A-Za-z_]\w*=", each)]:
         raise InputError(f"--variable: expected NAME=VALUE, not '{wrong[0]}'")
     arguments = _words("--pytest-args", pytest_args)

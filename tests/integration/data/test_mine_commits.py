@@ -60,6 +60,14 @@ def test_the_newest_commit_is_held_out_and_the_problems_need_no_clone(tmp_path, 
     assert verify_completion(fix, wrong)["outcome"] == "wrong_answer"
 
 
+@pytest.mark.parametrize("option", [("--keep", "*.env"), ("--answer-tokens", "64")])
+def test_options_without_an_effect_on_commits_are_refused(tmp_path, option):
+    done = halo_forge(
+        "data", "mine", ".", "--kind", "commits", "--output", "p.jsonl", *option, cwd=tmp_path
+    )
+    assert done.returncode and "cannot be used with --kind commits" in done.stderr
+
+
 def test_rust_s_tests_are_separated_from_a_fix_in_the_same_file(tmp_path):
     path = "days/src/lib.rs"
     before = RUST[path].replace("days / 7", "days / 8").replace("(14), 2", "(8), 1")
