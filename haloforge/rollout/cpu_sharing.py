@@ -20,7 +20,8 @@ _MIN_SAVING = 0.1
 
 
 def share_equal_rows(model: Any) -> None:
-    """Changes a vLLM model. It must have no LoRA layers, which find their adapter by the row."""
+    """Changes a vLLM model. It must have no LoRA layers, which find their adapter by the row, and
+    no tensor parallelism, since each shard could find other rows equal."""
     for layer in _row_wise_layers(model):
         layer.forward = once_per_row(layer.forward)  # type: ignore[method-assign]
     model.compute_logits = once_per_row(model.compute_logits)
@@ -63,9 +64,9 @@ def _distinct_rows(rows: Tensor) -> tuple[Tensor, Tensor] | None:
     words = rows.view(torch.uint8).numpy().view(np.int64)
     # A few words tell nearly all rows apart. The comparison below finds the exceptions.
     keys = words[:, :_KEY_WORDS].sum(axis=1)
-    _, first, places = np.unique(keys, return_index=True, return_inverse=True)
-    if len(first) > (1 - _MIN_SAVING) * len(rows):
+    if len(set(keys.tolist())) > (1 - _MIN_SAVING) * len(rows):
         return None
+    _, first, places = np.unique(keys, return_index=True, return_inverse=True)
     others = np.flatnonzero((words[first[places]] != words).any(axis=1))
     places[others] = len(first) + np.arange(len(others))
     distinct = torch.from_numpy(np.concatenate([first, others]))

@@ -105,6 +105,7 @@ class VllmEngine(Engine):
         self.dtype = arguments.dtype
         self.sleep_drops_weights = not spec.lora_rank
         self._lora_rank = spec.lora_rank
+        self._shares_rows = not spec.lora_rank and spec.settings.tensor_parallel == 1
         self._adapter: Any = None
         self._adapters = 0
 
@@ -203,9 +204,9 @@ class VllmEngine(Engine):
 
     async def try_out(self) -> None:
         """vLLM warms a model up on a GPU, but on a CPU a missing kernel fails at the first
-        request."""
+        request. The model is tried as it will run, with equal rows shared."""
         if self._on_cpu:
-            if not self._lora_rank:
+            if self._shares_rows:
                 await self._llm.collective_rpc("share_equal_rows")
             try:
                 scores = await self.score([1, 2])

@@ -44,7 +44,8 @@ def main(model, cycle):
 
     rows = pq.read_table(Path(cycle) / "samples").to_pylist()
     prompts = [*{row["problem_id"]: row["prompt_ids"] for row in rows}.values()][:PROBLEMS]
-    spec = EngineSpec(resolve_base(model), load_settings(Path("recipe/wikisql")).rollout, ())
+    settings = load_settings(Path("recipe/wikisql"), {"rollout.max_num_seqs": PROBLEMS * SAMPLES})
+    spec = EngineSpec(resolve_base(model), settings.rollout, ())
     llm = LLM(**engine_arguments(spec, on_cpu=True))
     reference, expected = measure(llm, prompts)
     llm.apply_model(share_equal_rows)
