@@ -23,7 +23,7 @@ def share_equal_rows(model: Any) -> None:
     """Changes a vLLM model. It must have no LoRA layers, which find their adapter by the row, and
     no tensor parallelism, since each shard could find other rows equal."""
     for layer in _row_wise_layers(model):
-        layer.forward = once_per_row(layer.forward)  # type: ignore[method-assign]
+        layer.forward = once_per_row(layer.forward)
     model.compute_logits = once_per_row(model.compute_logits)
 
 
