@@ -16,7 +16,7 @@ _GATED_MLP = {"gate_up_proj", "act_fn", "down_proj"}
 _WORD_BYTES = 8
 _KEY_WORDS = 8
 _MIN_SAVING = 0.1
-"""Below this share of repeated rows, copying the others would cost as much as it saves."""
+"""Sharing copies the batch, so it is skipped unless at least this fraction of rows repeats."""
 
 
 def share_equal_rows(model: Any) -> None:
