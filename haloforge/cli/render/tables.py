@@ -219,7 +219,7 @@ def scores_table(found: "Scores", coverage: Coverage | None = None) -> str:
     ]
     lines = columns([["outcome", "samples", "fraction", "reward"], *rows])
     mean = f", mean reward {found.rewards.total() / scored:.3f}" if scored else ""
-    lines += ["", f"{scored} samples scored{mean}"]
+    lines += ["", f"{plural(scored, 'sample')} scored{mean}"]
     if found.lost:
         lines.append(
             f"INCOMPLETE: {found.lost} samples lost to infrastructure errors (infra_error); "
