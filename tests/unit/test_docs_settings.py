@@ -42,9 +42,12 @@ def test_the_values_in_those_tables_are_accepted():
         load_settings(assignments=[assignment, *teacher])
 
 
-@pytest.mark.parametrize("page", ["pipeline.md", "tutorial-sql.md", "tutorial-own-problems.md"])
+@pytest.mark.parametrize(
+    "page", ["pipeline.md", "tutorial-sql.md", "tutorial-own-problems.md", "tutorial-agent.md"]
+)
 def test_the_configurations_load(page, tmp_path):
-    configurations = blocks(page, "yaml")
+    # The settings of mini-swe-agent begin with `agent`.
+    configurations = [text for text in blocks(page, "yaml") if not text.startswith("agent:")]
     assert configurations
     for text in configurations:
         (tmp_path / "my.yaml").write_text(text)
