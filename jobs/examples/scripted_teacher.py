@@ -11,6 +11,7 @@ import argparse
 import json
 import re
 import shlex
+import sys
 from contextlib import suppress
 from functools import partial
 from http import HTTPStatus
@@ -65,11 +66,15 @@ def commands_for(path: str, patch: str) -> list[str]:
 
 def read_scripts(bugs: Path) -> dict[str, list[str]]:
     """Returns the commands by task. If two bugs fail in the same words, only one is fixed."""
-    scripts = {}
+    scripts: dict[str, list[str]] = {}
     for line, row in read_jsonl(bugs):
         task = row.get("prompt", "").rpartition(SHOWN_BUG)[0].strip()
         if not (task and row.get("setup_patch")):
             raise InputError(f"{bugs}, line {line}: expected a problem of `data mine --kind bugs`")
+        if task in scripts:
+            warning = "an earlier bug has the same failure, so the teacher cannot fix this one"
+            print(f"{bugs}, line {line}: {warning}", file=sys.stderr)
+            continue
         scripts[task] = commands_for(row["solution_files"][0], row["setup_patch"])
     return scripts
 

@@ -7,6 +7,7 @@ import subprocess
 import pytest
 
 from haloforge.errors import InputError
+from haloforge.tasks.patches import SHOWN_BUG
 from tests.support.patches import diff
 from tests.support.paths import ROOT
 from tests.support.runs import jsonl
@@ -35,3 +36,11 @@ def test_other_problems_are_refused(tmp_path):
     jsonl(tmp_path / "rows.jsonl", [{"prompt": "Add two numbers."}])
     with pytest.raises(InputError, match="line 1: expected a problem of `data mine --kind bugs`"):
         TEACHER["read_scripts"](tmp_path / "rows.jsonl")
+
+
+def test_a_bug_with_the_failure_of_another_is_named(tmp_path, capsys):
+    row = {"prompt": f"It fails.\n\n{SHOWN_BUG}", "solution_files": ["a.py"]}
+    patches = [diff("a.py", "right\n", wrong) for wrong in ("one\n", "two\n")]
+    jsonl(tmp_path / "rows.jsonl", [row | {"setup_patch": patch} for patch in patches])
+    assert [*TEACHER["read_scripts"](tmp_path / "rows.jsonl")] == ["It fails."]
+    assert "line 2: an earlier bug has the same failure" in capsys.readouterr().err
