@@ -124,24 +124,23 @@ def engine(max_restarts, **kwargs):
     return ray.remote(MortalEngine).options(**options).remote(**kwargs)
 
 
-def dispatched(engines, prompts, timeout_s=60):
-    """The numbers of the requests that were answered, in that order, four at a time."""
+def dispatched(engines, prompts, timeout_s=60, window=4):
+    """The numbers of the requests that were answered, in that order, `window` at a time."""
 
     def prompt(number):
         return Prompt([prompts[number], number])
 
     dispatch = Dispatch[int](engines, pool_of(engines).policy, SAMPLING, timeout_s, prompt)
-    groups = dispatch.answers(range(len(prompts)), 4)
+    groups = dispatch.answers(range(len(prompts)), window)
     return [number for group in groups for number, _ in group]
 
 
 def test_what_a_dead_engine_had_under_way_comes_again_and_nothing_else():
     only = engine(1)
-    answered = dispatched([only], [10, 10, 10, 300, DEADLY, 300, 10, 10])
-    assert sorted(answered) == list(range(8))
-    again = set(ray.get(only.asked.remote()))
-    assert {3, 4} <= again
-    assert not {0, 1, 2} & again, "an answer that had come was asked for again"
+    # The first request holds one of two places, so each other one waits for the answer before it.
+    answered = dispatched([only], [HELD_BACK, 10, 10, 10, DEADLY, 10, 10], window=2)
+    assert sorted(answered) == list(range(7))
+    assert sorted(ray.get(only.asked.remote())) == [0, 4, 5, 6]
     assert pool_of([only]).restarts() == 1
 
 

@@ -78,7 +78,7 @@ class FencingEngine(SleepingEngine):
 
 class MortalEngine(SleepingEngine):
     """Dies of a `DEADLY` prompt, once in its first life and each time where `frail`; where
-    `hidden` it is never ready after that."""
+    `hidden` it is never ready after that. It holds requests back only in its first life."""
 
     def __init__(self, frail=False, hidden=False):
         super().__init__()
@@ -95,6 +95,8 @@ class MortalEngine(SleepingEngine):
         self._asked.append(prompt.token_ids[-1])
         if prompt.token_ids[0] == DEADLY and (self._frail or not self._reborn):
             os._exit(1)
+        if prompt.token_ids[0] == HELD_BACK and not self._reborn:
+            await self._released.wait()
         sleep = Prompt([max(prompt.token_ids[0], 10)])
         return await super().generate(sleep, sampling, policy)
 
