@@ -115,7 +115,8 @@ def _losses(training: Mapping[str, Any]) -> str:
     first, last = training["loss_first"], training["loss_last"]
     if first is None or last is None:
         return _NONE
-    return f"{last:.3f}" if training.get("steps") == 1 else f"{first:.3f} -> {last:.3f}"
+    # An on-policy loss is 0 but for rounding, so its sign means nothing.
+    return f"{last:z.3f}" if training.get("steps") == 1 else f"{first:z.3f} -> {last:z.3f}"
 
 
 def _share(number: int, whole: int) -> str:

@@ -54,6 +54,13 @@ def test_cycles_by_row(tmp_path):
     )
 
 
+def test_a_loss_that_rounds_to_zero_has_no_sign(tmp_path):
+    training = TRAINED | {"steps": 1, "loss_first": -1e-9, "loss_last": -1e-9}
+    path = tmp_path / "raft_statistics.json"
+    path.write_text(json.dumps([record(1, training=training)]))
+    assert cells(raft_table(path))[2][7].strip() == "0.000"
+
+
 def test_a_narrow_terminal_breaks_cells_and_not_the_table(monkeypatch):
     rows = [["measure", "models/of-mine", "n"], ["pass@1", "50.0% [40.0%, 60.0%]", "1,200"]]
     assert columns(rows)[2:] == ["pass@1   50.0% [40.0%, 60.0%]  1,200"]
