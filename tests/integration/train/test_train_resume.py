@@ -9,12 +9,12 @@ import sys
 import time
 from pathlib import Path
 
-import psutil
 import pytest
 import ray
 from ray.cluster_utils import Cluster
 
 from haloforge.train.checkpoint import Checkpoints
+from haloforge.train.objectives import Raft
 from haloforge.train.settings import LoraSettings, TrainSettings
 from haloforge.train.trainer import train
 from tests.support.processes import family, living, names, wait_until
@@ -49,10 +49,21 @@ def run(base, output, settings, **options):
     return train(ROWS, base, None, output, settings, cpus, threads_per_worker=1, **options)
 
 
-def kill_workers():
-    for process in living(family(psutil.Process().pid)):
-        if "RayTrainWorker" in names([process]):
-            process.kill()
+def killing_twice(folder):
+    """An objective that kills the first two workers, each in its eighth step. A kill from the
+    driver could come after the last step, since steps take milliseconds."""
+
+    class Killing(Raft):
+        steps = 0
+
+        def divisor(self, trained, num_steps):
+            self.steps += 1
+            if self.steps == 8 and len(list(folder.glob("*.killed"))) < 2:
+                (folder / f"{os.getpid()}.killed").touch()
+                os.kill(os.getpid(), signal.SIGKILL)
+            return super().divisor(trained, num_steps)
+
+    return Killing()
 
 
 def test_a_node_that_dies_is_replaced_by_the_next_one_that_comes(tiny_model, tmp_path):
@@ -86,13 +97,13 @@ def test_workers_that_are_killed_go_on_from_the_checkpoint(local_ray, tiny_model
     undisturbed = run(tiny_model, tmp_path / "undisturbed", SETTINGS)
     assert (undisturbed.steps, undisturbed.restarts) == (STEPS, 0)
     seen = []
-
-    def kill_twice(metrics):
-        seen.append(metrics.step)
-        if metrics.step in (8, 17):
-            kill_workers()
-
-    result = run(tiny_model, tmp_path / "killed", SETTINGS, on_step=kill_twice)
+    result = run(
+        tiny_model,
+        tmp_path / "killed",
+        SETTINGS,
+        on_step=lambda metrics: seen.append(metrics.step),
+        objective=killing_twice(tmp_path),
+    )
     assert result.restarts == 2
     assert seen == list(range(1, STEPS + 1)), "a step was told twice"
     assert losses(tmp_path / "killed") == pytest.approx(losses(tmp_path / "undisturbed"), rel=1e-5)
