@@ -115,7 +115,7 @@ def _losses(training: Mapping[str, Any]) -> str:
     first, last = training["loss_first"], training["loss_last"]
     if first is None or last is None:
         return _NONE
-    # An on-policy loss is 0 but for rounding, so its sign means nothing.
+    # GRPO's first loss is 0 but for rounding, which would print as -0.000.
     return f"{last:z.3f}" if training.get("steps") == 1 else f"{first:z.3f} -> {last:z.3f}"
 
 
