@@ -138,6 +138,7 @@ def test_no_kind_is_missing(problems):
     assert {each.extraction for each in problems.values()} == {None, *harnesses}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", CASES)
 def test_from_a_local_engine(name, runs, problems):
     case = CASES[name]
@@ -150,6 +151,7 @@ def test_from_a_local_engine(name, runs, problems):
         assert trained(cycle, name, problems) == {True: good, False: bad}
 
 
+@pytest.mark.slow
 def test_the_second_short_cycle_continues_the_first(runs):
     first, second = json.loads((runs / "local" / STATISTICS).read_text())
     assert first["policy"] != second["policy"]
@@ -159,6 +161,7 @@ def test_the_second_short_cycle_continues_the_first(runs):
     assert json.loads((runs / "local/cycle_2/optimizer/index.json").read_text())["steps"] == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SERVED)
 def test_from_a_served_model(name, runs, problems):
     right, wrong = CASES[name].replies

@@ -75,6 +75,7 @@ def test_several_steps_hold_whole_groups(run):
     assert Counter(run.trained[0].batches) == {0: 6, 1: 4}  # each problem has two right samples
 
 
+@pytest.mark.slow
 def test_each_cycle_prints_one_line_and_the_report_has_its_curves(run, capsys):
     run.go(cycles=30, problems_per_cycle=2)
     lines = [line for line in capsys.readouterr().err.splitlines() if not line.startswith("raft: ")]

@@ -27,6 +27,7 @@ from tests.support.builders.report_runs import (
 from tests.support.builders.results import passing
 from tests.support.servers.viewing import spoil
 
+pytestmark = pytest.mark.slow
 SECTIONS = {
     *("what", "held-out-problems", "came-to", "training", "answers", "who", "speed"),
     *("failures", "samples", "settings"),
@@ -325,7 +326,6 @@ def test_a_prompt_is_shown_where_it_is_stored(tmp_path, page, samples, problems)
     assert re.search(r"Add up <\d>\.", Reader(page_of(tmp_path)).text)
 
 
-@pytest.mark.slow
 def test_it_stays_small(tmp_path):
     run = write_raft(
         tmp_path,

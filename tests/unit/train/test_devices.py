@@ -23,6 +23,8 @@ from haloforge.train.settings import TrainSettings
 from tests.support.fakes.pretend_device import GPU, HOST, WrongDevice, device_of, pretend_device
 from tests.support.trained import assert_same, weights
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module", autouse=True)
 def process_group(tmp_path_factory):

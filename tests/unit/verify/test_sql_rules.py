@@ -138,7 +138,9 @@ def test_a_query_is_a_part_of_any_text(parts):
     [
         ("(x COLLATE own UNIQUE); INSERT INTO other VALUES ('a')", ""),
         ("(x BLOB) STRICT", ""),
-        ("(x); INSERT INTO other VALUES (zeroblob(2000000))", ""),
+        pytest.param(
+            "(x); INSERT INTO other VALUES (zeroblob(2000000))", "", marks=pytest.mark.slow
+        ),
         ("(x); INSERT INTO other VALUES (hex(zeroblob(500000)))", "other is not varied"),
         ("(x CHECK (own(x))); INSERT INTO other VALUES (1)", "other is not varied (no such func"),
     ],
