@@ -1,6 +1,8 @@
 """The one stand-in for `Session`, for tests that start no Ray or no real engines."""
 
+from contextlib import redirect_stderr
 from functools import cache
+from io import StringIO
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -14,7 +16,8 @@ from tests.support.observing import unobserved
 
 @cache
 def tiny_tokenizer():
-    with TemporaryDirectory() as folder:
+    # The first test that needs it must not take transformers' progress bar for the run's output.
+    with TemporaryDirectory() as folder, redirect_stderr(StringIO()):
         return load_tokenizer(make_tiny_model(Path(folder)))
 
 
