@@ -94,7 +94,8 @@ def _items(title: str, items: Items, limit_gb: float | None) -> list[str]:
     rows = {**items, "in all": sum(items.values())}
     width = max(map(len, rows))
     lines = [f"  {name:<{width}}  {size / GB:8.2f} GB" for name, size in rows.items()]
-    return ["", f"{title}:", *lines[:-1], lines[-1] + (f" of {limit_gb:.0f}" if limit_gb else "")]
+    limit = f" of {round(limit_gb, 2):g}" if limit_gb else ""
+    return ["", f"{title}:", *lines[:-1], lines[-1] + limit]
 
 
 def _hours(found: Plan) -> list[str]:

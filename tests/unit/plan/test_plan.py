@@ -382,6 +382,11 @@ def test_it_uses_the_gpus_of_this_machine(assignment, visible, gpus, monkeypatch
     assert text.count("GB of 24\n") >= 2 * bool(gpus) and "Placement" in text
 
 
+def test_a_limit_is_shown_with_its_fraction():
+    given = ["--set", "plan.gpus_per_node=1", "--set", "plan.gpu_memory_gb=22.49"]
+    assert "GB of 22.49\n" in CliRunner().invoke(plan_command, given).stdout
+
+
 def test_the_config_of_an_unknown_model_is_fetched(tiny_model, monkeypatch):
     files = {("some/model", "config.json", "commit of v2"): tiny_model / "config.json"}
     monkeypatch.setattr(
