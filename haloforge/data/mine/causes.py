@@ -5,6 +5,7 @@ import re
 from typing import NamedTuple
 
 PREPARE = "run `halo-forge env prepare NAME PROJECT` and add --environment NAME"
+_PREPARE_CMAKE = PREPARE.replace("PROJECT", "PROJECT/CMakeLists.txt")
 _NEWER_TOOL = "install a newer one, and add `--set verify.path=FOLDER` with its bin folder"
 _REMEDY_FOR_LIBRARY = {
     "python": "run `halo-forge env prepare NAME PROJECT --with {}` and add --environment NAME",
@@ -29,13 +30,14 @@ class Cause(NamedTuple):
 # for the text that the pattern captures.
 _KNOWN_CAUSES = {
     r"(?:Build|CMake) step for (\S+) failed": Cause(
-        "FetchContent cannot download {} in the sandbox",
-        "run `halo-forge env prepare NAME PROJECT/CMakeLists.txt` and add --environment NAME",
+        "FetchContent cannot download {} in the sandbox", _PREPARE_CMAKE
+    ),
+    r'Error at \S*(?i:cpm)\S* \(file\)|for file: \S*/CPM|Unknown CMake command "CPM': Cause(
+        "the package manager CPM cannot be downloaded in the sandbox", _PREPARE_CMAKE
     ),
     r"FETCHCONTENT_SOURCE_DIR_(\S+) -->": Cause(
         "the sandbox cannot see the folder that was given for {}",
-        "move it into the project, or run `halo-forge env prepare NAME PROJECT/CMakeLists.txt` "
-        "and add --environment NAME instead",
+        f"move it into the project, or {_PREPARE_CMAKE} instead",
     ),
     r"CMake Error.*\n\s*(?:Could NOT find|.*package configuration file provided by) \"?([\w-]+)"
     r"|CMake Error.*\n\s*By not providing \"Find([\w-]+)": Cause(

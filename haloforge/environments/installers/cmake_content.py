@@ -17,6 +17,9 @@ _DOWNLOADING_COMMANDS = (b"fetchcontent_declare", b"cpmaddpackage")
 _SOURCE_VARIABLE = (
     'set(FETCHCONTENT_SOURCE_DIR_%s "${CMAKE_CURRENT_LIST_DIR}/%s" CACHE PATH "Prepared sources")\n'
 )
+# Most users of the package manager CPM download its script into the build folder. That download is
+# skipped if the file is already there.
+_COPY_OF_CPM = 'file(COPY "${CMAKE_CURRENT_LIST_DIR}/%s" DESTINATION "${CMAKE_BINARY_DIR}/cmake")\n'
 
 
 def _uses_fetch_content(project: Path) -> bool:
@@ -41,10 +44,16 @@ def fetch_content(project: Path, scratch: Path, environment: Path, places: Place
     copy = copy_project(project, scratch / "project" / project.name, keep=())
     build = scratch / "build"
     options = options_for_tests({MANIFEST: manifest.read_bytes()})
-    command = [str(cmake), "-S", str(copy), "-B", str(build), "-Wno-dev", "-Wno-deprecated"]
+    # With a cache, CPM would keep its downloads outside the build folder.
+    command = [str(cmake), "-E", "env", "--unset=CPM_SOURCE_CACHE"]
+    command += [str(cmake), "-S", str(copy), "-B", str(build), "-Wno-dev", "-Wno-deprecated"]
     run_tool([*command, *options], manifest, copy)
     script = environment / CMAKE_SOURCES
     script.parent.mkdir(exist_ok=True)
+    for cpm in sorted(build.glob("cmake/CPM*.cmake")):
+        shutil.copyfile(cpm, script.with_name(cpm.name))
+        with script.open("a") as file:
+            file.write(_COPY_OF_CPM % cpm.name)
     names = []
     for source in sorted(build.glob("_deps/*-src")):
         name = source.name.removesuffix("-src")

@@ -1,5 +1,6 @@
 """`data mine` in CMake projects that download libraries, generate headers or build slowly."""
 
+import hashlib
 import shutil
 
 import pytest
@@ -77,6 +78,31 @@ def test_the_advice_for_fetch_content_works_and_shows_no_copy_of_the_solution(tm
     program = "```c\n#include <src/weeks.h>\nint main(void) { return 0; }\n```"
     other = Problem(problem_id="q", prompt="?", language="c", environment="fetched")
     assert verify_completion(other, program)["compiled"]
+
+
+def test_a_project_may_download_the_script_that_fetches_its_libraries(tmp_path):
+    library = "add_library(days INTERFACE)\ntarget_include_directories(days INTERFACE .)\n"
+    write_project(tmp_path / "days", {"CMakeLists.txt": library, "days.h": HEADER})
+    archive = shutil.make_archive(tmp_path / "days", "gztar", tmp_path, "days")
+    manager = (
+        "include(FetchContent)\nmacro(CPMAddPackage name)\n"
+        f"FetchContent_Declare(${{name}} URL file://{archive})\n"
+        "FetchContent_MakeAvailable(${name})\nendmacro()\n"
+    )
+    (tmp_path / "CPM.cmake").write_text(manager)
+    digest = hashlib.sha256(manager.encode()).hexdigest()
+    downloaded = "${CMAKE_BINARY_DIR}/cmake/CPM_1.cmake"
+    fetching = "include(get_cpm.cmake)\nCPMAddPackage(days)\nlink_libraries(days)\n"
+    files = FILES | {
+        "CMakeLists.txt": START + fetching + PROGRAM,
+        "get_cpm.cmake": f"file(DOWNLOAD file://{tmp_path}/CPM.cmake {downloaded} "
+        f"EXPECTED_HASH SHA256={digest})\ninclude({downloaded})\n",
+    }
+    with pytest.raises(InputError, match=r"CPM cannot be downloaded.*env prepare NAME PROJECT/CM"):
+        mined(tmp_path, files)
+    prepare_environment("cpm", [tmp_path / "project/CMakeLists.txt"], Places(), print)
+    _, [problem] = mined(tmp_path, files, environment="cpm")
+    assert_a_fix_passes(problem)
 
 
 def test_the_time_limit_allows_for_a_measured_slow_build(tmp_path, monkeypatch):
