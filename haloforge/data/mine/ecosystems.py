@@ -25,7 +25,7 @@ _NO_SOURCE = re.compile(
     # Hidden files and folders.
     r"|(?:^|/)\."
     # Folders of examples, benchmarks and vendored code, at any depth.
-    r"|(?:^|/)(?:examples?|samples?|demos?|bench(?:es|marks?)?|fuzz\w*|vendor|third[-_]?party"
+    r"|(?:^|/)(?:_?examples?|samples?|demos?|bench(?:es|marks?)?|fuzz\w*|vendor|third[-_]?party"
     r"|extern(?:al)?|deps)/"
     # Single files of examples and benchmarks.
     r"|(?:^|/)(?:example|demo|benchmark)s?\d*\.(?:c|cc|cpp|[cm]?[jt]s)$"

@@ -11,6 +11,7 @@ from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
+from haloforge.console.names import plural
 from haloforge.data.mine import trials
 from haloforge.data.mine.causes import PREPARE, Cause
 from haloforge.data.mine.ecosystems import PYTHON
@@ -91,8 +92,8 @@ class Suites:
             if run.cause:
                 explanation += f"; {Cause(*run.cause)}"
             workers.report.warn(
-                f"warning: {failed} tests fail on the unchanged project, such as "
-                f"{self.failing[0]}, so no problem will use them; {explanation}"
+                f"warning: the unchanged project fails {plural(failed, 'test')}, such as "
+                f"{self.failing[0]}; no problem will use a failing test; {explanation}"
             )
 
     @property

@@ -151,6 +151,7 @@ def test_tests_and_foreign_code_are_not_mined():
     files = dict.fromkeys(["a.cpp", "latest.cpp", "third_party/b.c", "examples/c.c"], b"int a;")
     files |= {"xmltest.cpp": b"int main() {}", "table.h": b"// Generated. DO NOT EDIT."}
     assert ECOSYSTEMS["cpp"].sources(files) == ["a.cpp", "latest.cpp"]
+    assert ECOSYSTEMS["go"].sources({"a.go": b"", "_examples/rest/main.go": b""}) == ["a.go"]
 
 
 def test_a_long_output_is_shown_from_its_first_failure():
