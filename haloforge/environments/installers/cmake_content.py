@@ -18,7 +18,7 @@ _SOURCE_VARIABLE = (
     'set(FETCHCONTENT_SOURCE_DIR_%s "${CMAKE_CURRENT_LIST_DIR}/%s" CACHE PATH "Prepared sources")\n'
 )
 # Most users of the package manager CPM download its script into the build folder. That download is
-# skipped if the file is already there.
+# skipped if the file is already there with the expected hash.
 _COPY_OF_CPM = 'file(COPY "${CMAKE_CURRENT_LIST_DIR}/%s" DESTINATION "${CMAKE_BINARY_DIR}/cmake")\n'
 
 
