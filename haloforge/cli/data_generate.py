@@ -5,7 +5,6 @@ This file only parses the options and prints the results. The work is done by
 LLM.
 """
 
-import signal
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial
@@ -135,9 +134,6 @@ def generate_command(
     from haloforge.console.progress import Report
     from haloforge.console.sanitize import visible
 
-    # Make SIGTERM stop the command like Ctrl-C. The session that tests the solutions installs such
-    # a handler too, but it is not open while the requests are sent.
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
     # `answers` holds the completions saved so far, which are not requested or paid for again.
     with command.open_answers(planned, fresh) as answers:
         cost = command.cost_of(planned, answers)

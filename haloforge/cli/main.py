@@ -8,7 +8,9 @@ import errno
 import logging
 import os
 import platform
+import signal
 import sys
+import threading
 import traceback
 import warnings
 from collections.abc import Callable
@@ -160,6 +162,9 @@ def run_command(command: Callable[[], object]) -> None:
     # By default, a Ray call without a connection starts a new Ray instance, which would have no
     # authentication token. Make such a call fail instead.
     os.environ.setdefault("RAY_ENABLE_AUTO_CONNECT", "0")
+    # Make SIGTERM stop the command like Ctrl-C, so that it removes its temporary files.
+    if threading.current_thread() is threading.main_thread():
+        signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         command()
     except click.exceptions.NoArgsIsHelpError as error:

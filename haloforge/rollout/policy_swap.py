@@ -85,10 +85,16 @@ def choose_swap(
     gets_adapters = adapters_follow or adapter is not None
     if can_apply_unmerged and prefers_lora(settings, on_gpu, gets_adapters):
         return Swap(with_swap("lora"))
-    if adapter is None or policy.quantised:
+    if policy.quantised:
         return Swap(with_swap("merge"))
     dtype = computed_dtype(settings.dtype, not on_gpu, settings.upcast_on_cpu)
     on_cpu_vllm = not on_gpu and engine_kind(settings) == "vllm"
+    if adapter is None:
+        if adapters_follow and dtype != "float32" and not (on_gpu or on_cpu_vllm):
+            # The first update of a run is small, so these engines would have to restart for it.
+            reason = f"merging into {dtype} can lose an update, so the engines compute in float32"
+            return Swap(with_swap("merge", dtype="float32"), reason)
+        return Swap(with_swap("merge"))
     if on_cpu_vllm and dtype == "bfloat16" and merges_in_memory(policy):
         return Swap(with_swap("merge"))
     surviving_fraction = Update.of(policy.base.path, adapter).kept(dtype)

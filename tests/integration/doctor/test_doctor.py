@@ -68,8 +68,6 @@ def test_training_is_tried_in_processes_of_its_own(tiny_model, tmp_path):
 
 def test_short_cycles_are_tried_at_their_full_length(tiny_model, tmp_path):
     words = ("--json", "--part", "steps", "--set", f"model={tiny_model}")
-    # On a CPU with bfloat16, this engine would restart in float32 to keep the small update.
-    words += ("--set", "rollout.dtype=float32")
     done = doctor(*words, "--set", "rollout.engine=transformers", cwd=tmp_path)
     assert done.returncode == 0, done.stdout + done.stderr
     assert "2,048 tokens" in checks(done)["steps: longest row 2"]["found"]

@@ -121,3 +121,21 @@ def test_help_imports_nothing_slow():
     )
     told = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True).stdout
     assert told.endswith("\nset()\n")
+
+
+def test_sigterm_lets_a_command_remove_its_temporary_files(tmp_path):
+    script = """
+import os, signal, sys, tempfile, time
+from haloforge.cli.main import run_command
+
+def command():
+    with tempfile.TemporaryDirectory(dir=sys.argv[1]):
+        os.kill(os.getpid(), signal.SIGTERM)
+        time.sleep(60)
+
+run_command(command)
+"""
+    done = subprocess.run([sys.executable, "-c", script, tmp_path], capture_output=True, text=True)
+    assert done.returncode == 130
+    assert done.stderr == "halo-forge: stopped; repeat the command to resume\n"
+    assert not any(tmp_path.iterdir())

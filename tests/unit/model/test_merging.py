@@ -145,6 +145,12 @@ def test_gpus_have_no_lora_layers_that_nothing_can_use(starts):
         starts(1, ["large"], "rollout.policy_swap=lora", applies_lora=False)
 
 
+def test_training_on_a_cpu_needs_no_restart_for_its_first_update(starts):
+    names = ["base", "small", "large"]
+    assert starts(0, names, "rollout.engine=vllm", trains=True) == ["merge bfloat16"]
+    assert starts(0, names, "rollout.engine=transformers", trains=True) == ["merge float32"]
+
+
 def test_a_merge_that_would_lose_the_update_is_avoided(starts, capsys):
     names = ["base", "large", "small", "large", "small"]
     assert starts(0, names, "rollout.engine=vllm") == ["merge bfloat16"]  # it rounds at random
