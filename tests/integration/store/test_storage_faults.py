@@ -197,7 +197,7 @@ def test_google_s_storage_that_does_not_answer_is_not_waited_for_for_minutes(goo
     folder = begun(run)
     monkeypatch.setattr(bucket, "_BASE_TIMEOUT_S", 0.5)
     way.fails = lambda method, path: "hang"
-    with pytest.raises(InfraError, match=r"cannot be written \(no answer in"):
+    with pytest.raises(InfraError, match=r"cannot be written \(the storage service gave no answer"):
         commit(folder, 1)
     monkeypatch.setattr(lease, "_RELEASE_WAIT_S", 0.5)
     [mine] = remote._remotes.values()
