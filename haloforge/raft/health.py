@@ -23,6 +23,8 @@ warning, because the weights move far from those that generated the samples."""
 WINDOW = 10
 """If each cycle samples only a small batch of problems, its statistics are noisy. They are then
 averaged over this many cycles before they are compared."""
+MIN_SAMPLES = 128
+"""A cycle with at least this many samples measures the policy's entropy well enough on its own."""
 
 # The entropy of the programs, and that of the tokens, cause a warning if they fall below these
 # fractions of their values in the first cycle.
@@ -33,6 +35,9 @@ MIN_TOKEN_ENTROPY_RATIO = 0.25
 DUPLICATES = 0.5
 TRIVIAL = 0.2
 MAX_GROWTH = 2.0
+# The entropy of the tokens causes a warning if it grows by more than MAX_GROWTH, and by more than
+# this many nats. SFT can leave it so close to 0 that it doubles without harm.
+MAX_TOKEN_ENTROPY_RISE = 0.2
 # The mean length of completions should stay between these multiples of its first value.
 LENGTH_RATIO_BOUNDS = 0.5, 2.0
 _DIVERSITY_ADVICE = "halve raft.learning_rate, or raise raft.temperature to 1 if it is lower"
@@ -147,7 +152,7 @@ def warnings(cycles: Sequence[Health]) -> list[str]:
     The signs are:
 
     - The entropy of the programs has fallen below half of its first value.
-    - The nats per token have fallen below a quarter of their first value.
+    - The nats per token have fallen below a quarter of their first value, or more than doubled.
     - More than 50% of the completions are duplicates, and that share has more than doubled.
     - More than 20% of the completions are trivial, and that share has more than doubled.
     - Completions are less than half as long, or more than twice as long.
@@ -171,6 +176,7 @@ def warnings(cycles: Sequence[Health]) -> list[str]:
             f"the policy's entropy is falling: {now:.3f} nats per token, down from {then:.3f} in "
             f"the first cycle; {_DIVERSITY_ADVICE}"
         )
+    lines += rising_entropy(first, last)
     if last.duplicates > max(DUPLICATES, MAX_GROWTH * first.duplicates):
         lines.append(
             f"{last.duplicates:.0%} of the completions are duplicates, up from "
@@ -189,3 +195,19 @@ def warnings(cycles: Sequence[Health]) -> list[str]:
             f"{first.mean_tokens:.0f} in the first cycle; inspect them with `halo-forge samples`"
         )
     return lines
+
+
+def rising_entropy(first: Health, last: Health) -> list[str]:
+    """Returns a warning if the policy has become much more random since the first cycle.
+
+    This shows several cycles before the pass rate falls on problems that the policy has trained on.
+    """
+    then = first.nats_per_token
+    now = last.nats_per_token
+    if then is None or now is None or now <= max(MAX_GROWTH * then, then + MAX_TOKEN_ENTROPY_RISE):
+        return []
+    return [
+        f"the policy's entropy is rising: {now:.3f} nats per token, up from {then:.3f} in the "
+        "first cycle; if the pass rate does not rise too, halve raft.learning_rate, and lower "
+        "raft.temperature to 1 if it is higher"
+    ]

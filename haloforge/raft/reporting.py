@@ -56,8 +56,9 @@ def selection_warnings(run: RunContext, selection: Selection) -> list[str]:
     collapse, or that some problems have faulty tests."""
     folder = CycleFolder(run.output, selection.cycle)
     is_short = run.schedule.is_short
-    # `health` has statistics of the cycle's samples, such as their mean length.
-    lines = signs_of_collapse(folder, selection.health, is_short) if selection.samples else []
+    lines = []
+    if selection.samples:
+        lines += signs_of_collapse(folder, selection.health, is_short, selection.samples)
     if selection.faults:
         lines.append(
             f"not scored: {selection.faults}; fix the tests, or leave these problems out with "

@@ -18,7 +18,7 @@ from haloforge.console.stages import duration
 from haloforge.model.adapter import AdapterInfo, read_info
 from haloforge.model.policy import Policy
 from haloforge.model.probe import stored_check
-from haloforge.raft.health import WINDOW, Health, mean_health, warnings
+from haloforge.raft.health import MIN_SAMPLES, WINDOW, Health, mean_health, rising_entropy, warnings
 from haloforge.raft.regression import stored_warning
 from haloforge.raft.scores import CycleScore
 from haloforge.runtime.sampling.engine_watch import engine_restarts
@@ -179,17 +179,20 @@ def _held_out(score: CycleScore) -> dict[str, Any]:
     }
 
 
-def signs_of_collapse(cycle: CycleFolder, now: Health, short: bool) -> list[str]:
+def signs_of_collapse(cycle: CycleFolder, now: Health, short: bool, samples: int = 0) -> list[str]:
     """Returns warnings that the policy is collapsing, for example into identical completions.
 
     `now` has the statistics of this cycle's samples, such as their entropy and length, and is
     compared with those of the first cycle. `short` cycles sample only a batch of problems each,
     which is noisy. For them, the mean of every `WINDOW` cycles is compared with that of the first
-    `WINDOW`.
+    `WINDOW`. A rising entropy can ruin a model before there are two windows, so until then it is
+    checked in every cycle that has enough `samples`.
     """
+    earliest = islice(_recorded_health(cycle.run, range(1, cycle.number)), 1)
     if not short:
-        earliest = islice(_recorded_health(cycle.run, range(1, cycle.number)), 1)
         return warnings([*earliest, now])
+    if cycle.number < 2 * WINDOW and samples >= MIN_SAMPLES:
+        return [line for first in earliest for line in rising_entropy(first, now)]
     ends_later_window = cycle.number % WINDOW == 0 and cycle.number != WINDOW
     if not ends_later_window:
         return []

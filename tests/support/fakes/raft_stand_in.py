@@ -64,6 +64,7 @@ class Run:
         self.meets = {}  # by cycle: its training and the sampling ahead wait for each other
         self.hangs = False  # the sampling ahead, once it dies
         self.reward = lambda name, index: float(index % 2)
+        self.logprob_sum = lambda cycle: None  # of a sample, which has ten tokens
         self.asked = []  # cycles to sample, with the policy's digest
         self.drawn = []  # those of them whose samples were not there yet
         self.trained = []
@@ -115,6 +116,7 @@ class Run:
         stops = self.dies_after - len(there) < len(left) and (ahead or not self.meets)
         left = left[: self.dies_after - len(there)] if stops else left
         rows = [Row(name, n, self.reward(name, n), policy=policy) for name, n in left]
+        rows = [row._replace(logprob_sum=self.logprob_sum(cycle)) for row in rows]
         write_samples(draw.folder, cycle, rows)
         if ahead and cycle - 1 in self.meets:
             self.meets[cycle - 1].wait(10)

@@ -74,6 +74,8 @@ def test_nats_per_token_are_of_the_samples_that_hold_them(tmp_path):
     [
         ("answer_entropy", 0.9, 0.46, 0.44, "their entropy per problem is 0.44, down from 0.90"),
         ("nats_per_token", 0.2, 0.06, 0.04, "falling: 0.040 nats per token, down from 0.200 in"),
+        ("nats_per_token", 0.3, 0.59, 0.61, "rising: 0.610 nats per token, up from 0.300 in"),
+        ("nats_per_token", 0.02, 0.21, 0.23, "rising: 0.230 nats per token"),
         ("duplicates", 0.1, 0.49, 0.51, "51% of the completions are duplicates, up from 10%"),
         ("duplicates", 0.4, 0.79, 0.81, "81% of the completions"),
         (

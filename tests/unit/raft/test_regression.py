@@ -1,6 +1,7 @@
 """A run that gets worse says so early, and a run that only meets harder problems does not."""
 
 import random
+import re
 
 import pytest
 
@@ -77,6 +78,18 @@ def test_a_steady_run_samples_nothing_more(begin):
     run = begin(100)
     run.go(**SHORT)
     assert (warned(run), rechecked(run)) == ([], [])
+
+
+@pytest.mark.parametrize(("problems_per_cycle", "expected"), [(32, [4, 5]), (8, [])])
+def test_short_cycles_warn_of_a_rising_entropy_if_they_have_enough_samples(
+    begin, capsys, problems_per_cycle, expected
+):
+    run = begin(64)
+    entropies = {1: 0.16, 2: 0.19, 3: 0.25, 4: 0.46, 5: 0.53}
+    run.logprob_sum = lambda cycle: -10 * entropies[cycle]
+    run.go(cycles=5, problems_per_cycle=problems_per_cycle)
+    cycles = re.findall(r"raft cycle (\d): warning: the policy's entropy is rising", said(capsys))
+    assert [*map(int, cycles)] == expected
 
 
 def test_a_resumed_run_remembers_its_first_pass_rates(begin):
