@@ -222,8 +222,8 @@ class Result(Row):
     def _agrees(self) -> "Result":
         if self.complete != (self.infra_errors == 0):
             raise ValueError(
-                "the file is inconsistent, because 'complete' must be true exactly if "
-                "'infra_errors' is 0; run the benchmark again"
+                "the fields 'complete' and 'infra_errors' contradict each other, so the file is "
+                "damaged; run the benchmark again"
             )
         return self
 

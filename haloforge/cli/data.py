@@ -68,7 +68,10 @@ def field_map(
     for value in values:
         name, _, column = value.partition("=")
         if not name or not column:
-            raise click.BadParameter(f"expected field=column, found {value!r}")
+            raise click.BadParameter(
+                "expected FIELD=COLUMN, such as prompt=question if your column 'question' holds "
+                f"the prompts; found {value!r}"
+            )
         columns[name] = column
     return columns
 

@@ -313,8 +313,8 @@ class RaftSettings(Section):
         for name in _SYNCHRONOUS:
             if self.max_staleness and name in changed:
                 raise InputError(
-                    f"raft.{name} needs the results of earlier samples, but raft.max_staleness "
-                    "samples on without waiting for them; remove one of the two settings"
+                    f"raft.{name} cannot be used with raft.max_staleness, which generates new "
+                    "samples without waiting for earlier results; remove one of the two settings"
                 )
         if self.epsilon_low or self.epsilon_high:
             # A throwaway instance of the objective raises InputError for bounds it cannot apply.
@@ -341,9 +341,10 @@ class RaftSettings(Section):
         teacher_writes_completions = self.teacher and not objective.has_teacher
         if (self.use_references or teacher_writes_completions) and objective.has_ratio:
             setting = "use_references" if self.use_references else "teacher"
+            fitting = "raft" if self.use_references else "raft or distill"
             raise InputError(
-                f"{named} learns only from the policy's own completions; raft.{setting} needs "
-                "raft.objective=raft" + ("" if self.use_references else " or distill")
+                f"raft.{setting} cannot be used with {named}, which learns only from the policy's "
+                f"own completions; remove the setting, or set raft.objective={fitting}"
             )
         if self.teacher_model is not None and not served:
             raise InputError(

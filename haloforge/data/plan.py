@@ -168,9 +168,9 @@ def _check_test_file_stays_valid(planned: Plan) -> None:
             changed = [key for key in _SPLIT_OPTIONS if earlier.get(key) != current.get(key)]
             if changed:
                 raise InputError(
-                    f"this command would overwrite {path}, the test split that was made for "
-                    f"{name} with a different {', '.join(changed)}; use an --output in another "
-                    "folder"
+                    f"{path} already holds the test split of {name}, which was made with other "
+                    f"options ({', '.join(changed)}); use an --output in another folder, so that "
+                    "it is not overwritten"
                 )
 
 

@@ -120,13 +120,13 @@ class LanguageFile(BaseModel):
                 raise ValueError(f"field '{name}' is missing")
         if self.flags:
             raise ValueError(
-                "field 'flags' only adds to a built-in language that 'extends' names; for a new "
-                "language, put the flags in 'compile'"
+                "field 'flags' works only together with 'extends'; for a new language, put the "
+                "flags in the 'compile' command"
             )
         if not self.programs:
             assert self.run
             raise ValueError(
-                f"field 'run' starts '{self.run[0]}', but nothing creates that file; give a "
+                f"field 'run' executes '{self.run[0]}', but no compiler builds that file; add a "
                 "'compile' command that calls an installed compiler, or make 'run' call an "
                 "installed interpreter"
             )

@@ -158,10 +158,9 @@ def _check_partial_credit(run: RunContext) -> None:
     """Warns if the objective would inflate the small rewards for passing only some of the tests."""
     if run.config.partial_credit and issubclass(find_objective(run.config.objective), Grpo):
         run.session.report.warn(
-            f"raft: warning: if all completions of a problem fail, {run.config.objective} "
-            "reinforces the best of them as strongly as a correct one, because it scales up the "
-            "small differences in raft.partial_credit; use raft.objective=dr-grpo or rloo to "
-            "avoid this"
+            f"raft: warning: with raft.partial_credit, {run.config.objective} can reinforce a "
+            "wrong completion as strongly as a correct one, if all completions of a problem fail; "
+            "use raft.objective=dr-grpo or rloo to avoid this"
         )
 
 

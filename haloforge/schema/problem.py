@@ -249,8 +249,8 @@ class Problem(Row):
             for name in PROJECT_FIELDS:
                 if getattr(self, name):
                     raise ValueError(
-                        f"'{name}' is for judge project, not {self.judge}; remove the field, or "
-                        "change 'judge'"
+                        f"'{name}' works only if 'judge' is 'project' or 'patch', but it is "
+                        f"'{self.judge}'; remove the field, or change 'judge'"
                     )
             return self
         for name in ("files", "solution_files", "hidden_files"):
@@ -259,25 +259,26 @@ class Problem(Row):
                     raise ValueError(f"'{name}': expected a path such as 'src/a.py', not '{path}'")
         if self.judge == "patch":
             if not (self.project or self.files):
-                raise ValueError("judge 'patch' needs 'project' or 'files'")
+                raise ValueError(self._needs("the field 'project' or 'files'"))
             if not self.test_command:
-                raise ValueError("judge 'patch' needs 'test_command'")
+                raise ValueError(self._needs("the field 'test_command'"))
         elif self.test_code:
             if self.language != "python":
                 raise ValueError(
-                    "with judge 'project', 'test_code' works only for Python; use 'test_command' "
-                    "and 'solution_files' instead"
+                    "if 'judge' is 'project', 'test_code' works only for Python; use "
+                    "'test_command' and 'solution_files' instead"
                 )
             if self.test_command or self.solution_files:
                 raise ValueError(
-                    "with judge 'project', 'test_code' cannot be combined with 'test_command' or "
-                    "'solution_files'; give either 'test_code' or those two"
+                    "if 'judge' is 'project', 'test_code' cannot be combined with 'test_command' "
+                    "or 'solution_files'; give either 'test_code' or those two"
                 )
             _parse_field("test_code", self.test_code)
         elif not (self.test_command and self.solution_files and (self.project or self.files)):
             raise ValueError(
-                "a row whose 'judge' is 'project' needs the fields 'solution_files', "
-                "'test_command', and either 'project' or 'files'"
+                self._needs(
+                    "the fields 'solution_files', 'test_command', and either 'project' or 'files'"
+                )
             )
         if self.placeholder and len(self.solution_files) != 1:
             raise ValueError(
@@ -301,15 +302,15 @@ class Problem(Row):
             for name in PATCH_FIELDS:
                 if getattr(self, name):
                     raise ValueError(
-                        f"'{name}' is for judge patch, not {self.judge}; remove the field, or "
-                        "change 'judge'"
+                        f"'{name}' works only if 'judge' is 'patch', but it is '{self.judge}'; "
+                        "remove the field, or change 'judge'"
                     )
             return self
         for name in ("placeholder", "prefix", "prelude", "extraction", "starter_code"):
             if getattr(self, name):
                 raise ValueError(
-                    f"'{name}' cannot be used with judge patch, whose completions are edits to "
-                    "files; remove that field"
+                    f"'{name}' cannot be used if 'judge' is 'patch', because the completions are "
+                    "then edits to files; remove that field"
                 )
         if self.commit and not self.project:
             raise ValueError(
@@ -332,11 +333,11 @@ class Problem(Row):
                     "the field, or change 'judge'"
                 )
         elif not self.database:
-            raise ValueError("judge 'sql' needs a 'database'")
+            raise ValueError(self._needs("the field 'database'"))
         elif self.language != "sql":
-            raise ValueError(f"judge 'sql' needs 'language' to be 'sql', not '{self.language}'")
+            raise ValueError(self._needs(f"'language' to be 'sql', not '{self.language}'"))
         elif not (self.test_code or has_rows):
-            raise ValueError("judge 'sql' needs either a query in 'reference' or 'expected_rows'")
+            raise ValueError(self._needs("a query in 'reference', or the field 'expected_rows'"))
         if has_rows:
             if self.judge != "sql":
                 raise ValueError(
@@ -367,10 +368,7 @@ class Problem(Row):
                 )
             return self
         if not (self.signature and self.tests):
-            raise ValueError(
-                "a row whose 'judge' is 'calls' needs a 'signature' and at least one test in "
-                "'tests'"
-            )
+            raise ValueError(self._needs("a 'signature' and at least one test in 'tests'"))
         try:
             signature = parse_signature(self.signature)
         except ValueError as error:
@@ -401,16 +399,15 @@ class Problem(Row):
     def _check_tests(self) -> "Problem":
         """Checks that the fields for testing fit the judge and each other."""
         if self.judge == "stdio" and not self.tests:
-            raise ValueError("judge 'stdio' needs at least one row in 'tests'")
+            raise ValueError(self._needs("at least one test in 'tests'"))
         if self.num_public_tests > len(self.tests):
             raise ValueError("'num_public_tests' is larger than the number of 'tests'")
         if self.judge in TEST_CODE_JUDGES and not self.test_code:
-            raise ValueError(f"judge '{self.judge}' needs 'test_code'")
+            raise ValueError(self._needs("the field 'test_code'"))
         if self.judge == "program" and self.language in (None, "python", "sql"):
             known = ", ".join(PROGRAM_LANGUAGES)
             raise ValueError(
-                f"judge 'program' needs a 'language' that is one of {known}, or one added with the "
-                "setting verify.languages"
+                self._needs(f"a 'language' from this list, or from verify.languages: {known}")
             )
         compared_by = "sql" if self.comparison in get_args(SqlBenchmark) else "stdio"
         # Each entry has a field's name, whether the field is set, and the judges that read it.
@@ -443,6 +440,10 @@ class Problem(Row):
             if len(parts) > 2 or not all(map(str.isidentifier, parts)):
                 raise ValueError(f"'entry_point' must be a name or 'Class().method', not '{entry}'")
         return self
+
+    def _needs(self, what: str) -> str:
+        """Returns the error message for a row that lacks something that its judge requires."""
+        return f"a row whose 'judge' is '{self.judge}' needs {what}"
 
     def calls(self) -> list[Call]:
         """Returns the tests of judge `calls` as parsed calls. Raises ValueError if a test does not

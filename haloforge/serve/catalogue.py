@@ -200,8 +200,8 @@ class Catalogue:
             bases.setdefault(name, base_policy)
             if bases[name].digest != base.digest:
                 raise InputError(
-                    f"two different models would both be served as '{name}', and one of them is "
-                    f"the base of '{served.name}'; serve '{served.name}' in a separate server"
+                    f"the base model of '{served.name}' has the same name as another base model "
+                    f"('{name}'), but other weights; serve '{served.name}' in a separate server"
                 )
         names = [served.name for served in models]
         for name in names:

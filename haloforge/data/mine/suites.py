@@ -215,7 +215,7 @@ def _check_no_source_copies(mining: Mining) -> None:
         for path in mining.ecosystem.sources(files):
             if (folder / path).is_file() and (folder / path).read_bytes() == files[path]:
                 raise InputError(
-                    f"the environment {name} has a copy of {path} from the project, so generated "
-                    "code could read the solutions there; prepare the environment only from the "
-                    "libraries that the project uses, or leave out --environment"
+                    f"the environment {name} contains the project's own {path}, so generated code "
+                    "could read the solutions there; prepare it again with only the project's "
+                    "dependencies, or leave out --environment"
                 )

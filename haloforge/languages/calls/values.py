@@ -54,7 +54,7 @@ class Call(NamedTuple):
             *values, result = map(json.loads, [*lines, expected])
         except (ValueError, RecursionError):
             raise ValueError(
-                "expected a text with one JSON value for each argument, separated by newlines"
+                "expected JSON for the result and for each argument, with one argument per line"
             ) from None
         return cls.of(values, result, signature)
 

@@ -117,7 +117,9 @@ def run_git(repository: str, *words: str, given: bytes = b"") -> bytes:
             ["git", "-C", repository, *words], input=given, capture_output=True
         )
     except FileNotFoundError:
-        raise ResourceError("a problem with a `commit` needs Git: apt-get install git") from None
+        raise ResourceError(
+            "Git is needed for problems that have the field 'commit'; run `apt-get install git`"
+        ) from None
     if process.returncode:
         reason = os.fsdecode(process.stderr).partition("\n")[0]
         raise InputError(f"{repository}: git {words[0]} failed ({reason})")

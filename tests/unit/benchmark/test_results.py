@@ -60,7 +60,7 @@ def test_what_is_written_is_read_back(tmp_path):
         ({"schema_version": None}, "field 'schema_version' is missing"),
         ({"problems": "three"}, "field 'problems': Input should be a valid integer"),
         ({"surprise": 1}, "field 'surprise': Extra inputs are not permitted"),
-        ({"complete": False}, "the file is inconsistent, because 'complete'"),
+        ({"complete": False}, "the fields 'complete' and 'infra_errors' contradict"),
         (
             {"per_problem": {"p0": {"group": "p0"}}},
             r"field 'per_problem.p0.tested': Field required",

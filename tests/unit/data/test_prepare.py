@@ -203,7 +203,7 @@ def test_what_is_not_there_is_said(tmp_path):
         plan(source, tmp_path / "out.jsonl", template="folder")
     refused = CliRunner().invoke(data_group, ["prepare", "--map", "prompt"])
     assert refused.exit_code == 2
-    assert "expected field=column" in refused.output
+    assert "expected FIELD=COLUMN" in refused.output
 
 
 def test_a_name_with_a_copy_is_one_of_the_catalogue(tmp_path, monkeypatch):

@@ -143,7 +143,7 @@ def test_a_held_out_file_stays_while_another_is_apart_from_it(tmp_path):
         ("language", {"language": "python"}),
     )
     for changed, choices in others:
-        with pytest.raises(InputError, match=rf"for a\.jsonl with a different {changed};"):
+        with pytest.raises(InputError, match=rf"of a\.jsonl, .* other options \({changed}\);"):
             plan(source, tmp_path / "b.jsonl", **{"purpose": "sft", **choices})
     assert plan(source, tmp_path / "b.jsonl", "sft", seed=1, keep_all=True)
     assert plan(source, tmp_path / "b.jsonl", "problems")
@@ -153,5 +153,5 @@ def test_a_held_out_file_stays_while_another_is_apart_from_it(tmp_path):
     parent = read_sidecar(tmp_path / "a.jsonl")
     (tmp_path / "good.jsonl").write_text("{}\n")
     write_sidecar(tmp_path / "good.jsonl", **{**made_of, "parents": [parent]})
-    with pytest.raises(InputError, match=r"made for good\.jsonl"):
+    with pytest.raises(InputError, match=r"test split of good\.jsonl"):
         plan(source, tmp_path / "a.jsonl", "sft", seed=1)

@@ -111,7 +111,7 @@ def test_partial_credit_ranks_wrong_completions_and_is_reported(tmp_path, credit
 )
 def test_partial_credit_warns_if_advantages_are_scaled(run, capsys, objective, credit, warns):
     run.go(cycles=1, **REFILLED | {"objective": objective, "partial_credit": credit})
-    assert ("differences in raft.partial_credit" in capsys.readouterr().err) == warns
+    assert ("with raft.partial_credit" in capsys.readouterr().err) == warns
 
 
 @pytest.mark.parametrize(

@@ -212,5 +212,5 @@ def test_what_cannot_be_served_is_refused_by_name(run, made, tmp_path, tiny_mode
         Catalogue([str(made / "one")]).find("gpt-4")
     other = changed(tiny_model, tmp_path / "other" / "tiny")
     random_adapter(other, tmp_path / "three", 3)
-    with pytest.raises(InputError, match="two different models would both be served as 'tiny'"):
+    with pytest.raises(InputError, match=r"same name as another base model \('tiny'\)"):
         Catalogue([str(made / "one"), str(tmp_path / "three")]).bases()

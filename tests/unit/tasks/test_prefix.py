@@ -24,7 +24,7 @@ ROW = {"prefix": PREFIX, "test_code": "assert twice(2) == 4", "stop": ["\ndef"]}
         ({"stop": [""]}, "'stop' must not contain an empty string"),
         (
             {"judge": "program", "language": "python"},
-            "judge 'program' needs a 'language' that is one of cpp",
+            "'program' needs a 'language' from this list, or from verify.languages: cpp",
         ),
     ],
 )

@@ -115,7 +115,7 @@ def test_half_a_surrogate_pair_does_not_stop_the_rest(tmp_path):
         ),
         ({"code": "x", "tests": [{"stdin": "1"}]}, "field 'tests.0.stdout'"),
         ({"code": "x", "judge": "guess"}, "field 'judge'"),
-        ({"code": "x", "judge": "stdio"}, "judge 'stdio' needs at least one row in 'tests'"),
+        ({"code": "x", "judge": "stdio"}, "a row whose 'judge' is 'stdio' needs at least one test"),
         ({"code": "x", "limits": {"wall_s": -1}}, "field 'limits.wall_s'"),
         ("text", "expected a JSON object"),
     ],

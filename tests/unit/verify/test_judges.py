@@ -126,8 +126,8 @@ FUNCTION = {"judge": "function", "test_code": "assert f(1) == 2"}
 @pytest.mark.parametrize(
     ("fields", "reason"),
     [
-        ({"judge": "function"}, "judge 'function' needs 'test_code'"),
-        ({"judge": "pytest", "test_code": ""}, "judge 'pytest' needs 'test_code'"),
+        ({"judge": "function"}, "'judge' is 'function' needs the field 'test_code'"),
+        ({"judge": "pytest", "test_code": ""}, "'pytest' needs the field 'test_code'"),
         ({**FUNCTION, "test_code": "assert (f(1)"}, "'test_code' does not parse: .*line 1"),
         ({**FUNCTION, "entry_point": "f()"}, r"a name or 'Class\(\).method', not 'f\(\)'"),
         (

@@ -85,7 +85,7 @@ def test_a_snapshot_has_nothing_that_is_built_ignored_or_secret(tmp_path):
             {"test_command": []},
             "'solution_files', 'test_command', and either 'project' or 'files'",
         ),
-        ({"judge": "compile"}, "'solution_files' is for judge project, not compile"),
+        ({"judge": "compile"}, "'solution_files' works only if .* but it is 'compile'"),
     ],
 )
 def test_a_wrong_row_is_one_line(fields, message, tmp_path):
