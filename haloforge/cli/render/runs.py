@@ -159,7 +159,7 @@ def training_table(folder: Path) -> str:
     rows.append(["trained tokens", f"{tokens:,}"])
     if seconds:
         rows.append(["tokens/s", rate_text(tokens / seconds)])
-    rows.append(["seconds", f"{seconds:,.0f} ({duration(seconds)})"])
+    rows.append(["time", duration(seconds)])
     if training["restarts"]:
         rows.append(["infrastructure errors", f"{training['restarts']} restarts of trainers"])
     return "\n".join(columns([["training", ""], *rows]))

@@ -137,7 +137,7 @@ def test_the_table_of_a_training(tmp_path):
     found = told()
     assert found["rows"] == "1,200" and found["steps"] == "450"
     assert found["loss"] == "0.900 -> 0.400"
-    assert found["tokens/s"] == "120" and found["seconds"] == "750 (12 min 30 s)"
+    assert found["tokens/s"] == "120" and found["time"] == "12 min 30 s"
     assert "held-out loss" not in found and "infrastructure errors" not in found
     more = told(eval_loss=0.52, best_step=300, restarts=2, dropped_rows=7)
     assert more["held-out loss"] == "0.520 (step 300)"
