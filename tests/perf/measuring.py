@@ -13,6 +13,7 @@ from tempfile import TemporaryDirectory
 from typing import NamedTuple, TypeVar
 
 from haloforge.model.precision import cpu_has_bf16
+from tests.support.isolation import offline
 from tests.support.paths import DATA, ROOT
 
 _T = TypeVar("_T")
@@ -38,6 +39,19 @@ def number_format():
 def use_one_core():
     """Bind this process, and all that it starts from now on, to one core."""
     os.sched_setaffinity(0, {max(os.sched_getaffinity(0))})
+
+
+@contextmanager
+def local_ray(num_cpus=2):
+    """Runs a plain Ray on this machine, whose requests to cloud metadata addresses are refused."""
+    import ray
+
+    with offline():
+        ray.init("local", num_cpus=num_cpus, include_dashboard=False, log_to_driver=False)
+        try:
+            yield
+        finally:
+            ray.shutdown()
 
 
 class Pace(NamedTuple):

@@ -14,7 +14,6 @@ import statistics
 import sys
 import tempfile
 import time
-from contextlib import contextmanager
 from dataclasses import asdict
 from pathlib import Path
 
@@ -30,6 +29,7 @@ from haloforge.rollout.settings import Sampling
 from haloforge.runtime.sampling import engine_source
 from haloforge.schema import Problem
 from haloforge.system.placement import Fleet
+from tests.perf.measuring import local_ray
 from tests.perf.simulation import ReplayEngine, delay_verdicts
 from tests.support.fakes.session import FakeSession
 from tests.support.fakes.sleeping_engine import pool_of
@@ -38,17 +38,14 @@ ROUNDS = 4
 _PROBLEMS, _ENGINES, _SLOTS = 1000, 2, 2048
 
 
-@contextmanager
-def simulated():
-    """Ray with engines and verifiers that only wait."""
-    ray.init(address="local", include_dashboard=False, log_to_driver=False, num_cpus=2)
+def simulated_pool():
+    """Returns a pool of engines that only wait, and makes the verifiers only wait too."""
     ray.data.DataContext.get_current().enable_progress_bars = False
     ray.data.DataContext.get_current().print_on_execution_start = False
     engine = ray.remote(ReplayEngine).options(num_cpus=0, max_concurrency=10_000)
     engine_source._prompts = lambda *_: [Prompt([1])] * _PROBLEMS
     delay_verdicts(_SLOTS)
-    yield pool_of([engine.remote() for _ in range(_ENGINES)], int(_SLOTS / _ENGINES / 1.5))
-    ray.shutdown()
+    return pool_of([engine.remote() for _ in range(_ENGINES)], int(_SLOTS / _ENGINES / 1.5))
 
 
 def cycle(pool, settings, samples, run):
@@ -91,7 +88,8 @@ def main(samples="10000"):
     }
     seconds = {name: [] for name in kinds}
     worked = {name: [] for name in kinds}
-    with simulated() as pool, tempfile.TemporaryDirectory() as folder:
+    with local_ray(), tempfile.TemporaryDirectory() as folder:
+        pool = simulated_pool()
         cycle(pool, kinds["without"], 2 * _PROBLEMS, Path(folder, "warm-up"))
         for number in range(ROUNDS):
             for name in sorted(kinds, reverse=number % 2 == 0):

@@ -19,6 +19,8 @@ from pathlib import Path
 
 import psutil
 
+from tests.perf.measuring import local_ray
+
 EVERY_S, MIB = 1.0, 2**20
 BATCH_ROWS = 512
 
@@ -41,8 +43,6 @@ def main():
 
 def measured(count, steps):
     """One run of training on `count` rows: the most that each kind of process held, in MiB."""
-    import ray
-
     from haloforge.legacy.training import train
     from haloforge.tasks.sft import read_sft
     from haloforge.train.settings import TrainSettings
@@ -50,10 +50,9 @@ def measured(count, steps):
 
     most = {}
     over = threading.Event()
-    with tempfile.TemporaryDirectory() as folder:
+    with local_ray(), tempfile.TemporaryDirectory() as folder:
         data = write_rows(Path(folder) / "rows.jsonl", count)
         base = make_tiny_model(Path(folder) / "tiny")
-        ray.init(address="local", num_cpus=2, include_dashboard=False, log_to_driver=False)
         watch = threading.Thread(target=watched, args=(over, most))
         watch.start()
         began = time.monotonic()
@@ -64,7 +63,6 @@ def measured(count, steps):
         seconds = time.monotonic() - began
         over.set()
         watch.join()
-        ray.shutdown()
     mib = {kind: round(size) for kind, size in sorted(most.items())}
     return {"rows": count, "steps": result.steps, "seconds": round(seconds), "MiB": mib}
 

@@ -13,7 +13,7 @@ import time
 from pathlib import Path
 
 from haloforge.train.settings import TrainSettings
-from tests.perf.measuring import number_format
+from tests.perf.measuring import local_ray, number_format
 
 ROWS, BATCH_ROWS, PACKED_TOKENS = 96, 8, 2048
 SETTINGS = TrainSettings(epochs=1, batch_size=BATCH_ROWS, warmup_ratio=0, schedule="constant")
@@ -72,21 +72,17 @@ def ours_with_ratio():
 
 def ours(workers=1, threads_each=None, given=None, **choices):
     """Trained tokens/s of `train`: Ray Data, Ray Train, DeepSpeed, metrics and all."""
-    import ray
-
     from haloforge.legacy.training import train
 
-    ray.init(address="local", num_cpus=threads(), include_dashboard=False, log_to_driver=False)
     seen = []
     settings = SETTINGS.model_copy(update={"workers": workers})
     share = threads() / workers
-    with tempfile.TemporaryDirectory() as output:
+    with local_ray(threads()), tempfile.TemporaryDirectory() as output:
         train(
             given or rows(), base_path(), None, Path(output), settings, share,
             threads_each or int(share), lambda step: seen.append((time.perf_counter(), step)),
             **choices,
         )  # fmt: skip
-    ray.shutdown()
     (first, step), (last, _) = seen[0], seen[-1]
     return sum(step.trained_tokens for _, step in seen) / (last - first + step.seconds)
 

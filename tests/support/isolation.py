@@ -16,7 +16,7 @@ from tests.support.processes import closed_port
 
 
 @contextmanager
-def isolated():
+def offline():
     """Sets the environment of this process, and so of those that it starts: requests to other
     machines go to a port that refuses them."""
     found = (each for some in psutil.net_if_addrs().values() for each in some)
@@ -30,6 +30,13 @@ def isolated():
         for name in ("AWS_EC2_METADATA_DISABLED", "DO_NOT_TRACK"):
             patch.setenv(name, "true")
         patch.setenv("RAY_USAGE_STATS_ENABLED", "0")
+        yield
+
+
+@contextmanager
+def isolated():
+    """Does what `offline` does, and also lets the processes share the cores with other tests."""
+    with offline(), pytest.MonkeyPatch.context() as patch:
         patch.setenv("RAY_worker_niceness", "0")
         patch.setenv("OMP_WAIT_POLICY", "passive")
         patch.delenv("PYTEST_ADDOPTS", raising=False)  # a nested pytest lacks this suite's options
