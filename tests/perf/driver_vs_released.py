@@ -10,6 +10,7 @@ import json
 import os
 import subprocess
 import sys
+from pathlib import Path
 
 from tests.perf.measuring import checked_out
 from tests.support.isolation import isolated
@@ -20,7 +21,7 @@ SLOTS, ENGINES = 1536, 16
 # The release's simulation tells no CPU time, so both are timed from outside.
 TIMED = """
 import runpy, sys, time
-from haloforge import sampling
+from {package} import sampling
 
 real = sampling.sample_and_judge
 
@@ -34,10 +35,11 @@ runpy.run_module("tests.perf.simulation", run_name="__main__", alter_sys=True)
 """
 
 
-def measured(tree, samples, *parts):
-    """Seconds of the driver's CPU for 1,000 samples, and samples/s, by the code in `tree`."""
+def measured(tree, package, samples, *parts):
+    """Seconds of the driver's CPU for 1,000 samples, and samples/s, by the code in `tree`. Its
+    simulation imports `sampling` from `package`."""
     load = map(str, (samples, SLOTS, SLOTS, ENGINES, *parts))
-    command = [sys.executable, "-c", TIMED, "one", *load]
+    command = [sys.executable, "-c", TIMED.format(package=package), "one", *load]
     there = {**os.environ, "PYTHONPATH": str(tree)}
     lines = subprocess.check_output(command, cwd=tree, env=there, text=True).splitlines()
     told = json.loads(lines[-1])
@@ -48,10 +50,12 @@ def measured(tree, samples, *parts):
 def main(samples="40000"):
     """Prints the entry; its ratio is the release's time over today's."""
     with isolated(), checked_out(RELEASED) as released:
+        # The release's `tests` is a namespace package, to which Python would prefer today's.
+        Path(released, "tests", "__init__.py").touch()
         found = {
-            "released": measured(released, samples),
-            "no coordinators": measured(ROOT, samples),
-            "coordinators": measured(ROOT, samples, 2),
+            "released": measured(released, "haloforge", samples),
+            "no coordinators": measured(ROOT, "haloforge.legacy", samples),
+            "coordinators": measured(ROOT, "haloforge.legacy", samples, 2),
         }
     ours, reference = found["coordinators"][0], found["released"][0]
     note = "; ".join(
