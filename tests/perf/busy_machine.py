@@ -21,17 +21,18 @@ from tests.support.paths import ROOT
 
 
 def work(folder):
-    """Samples and trains once for each line of standard input, and prints the seconds."""
+    """Samples and trains once for each line of standard input, and prints the seconds. The release
+    runs this function too, so it imports the names that the release has."""
     import numpy as np
     import ray
 
     from haloforge.config import RECIPES, load_settings
-    from haloforge.legacy.training import train
     from haloforge.rollout.engine import Prompt
     from haloforge.rollout.settings import Sampling
     from haloforge.runtime.session import Session
     from haloforge.train.pool import TrainerPool
-    from haloforge.train.record import TokenRecord
+    from haloforge.train.record import Record
+    from haloforge.train.trainer import train
 
     settings = load_settings(RECIPES / "demo.yaml", {"train.epochs": 1})
     sampling = Sampling(temperature=0.7, top_p=1.0, max_tokens=24, stop_at_fence=False)
@@ -49,7 +50,7 @@ def work(folder):
             sampling_s = time.monotonic() - began
             steps = []
             adapter = train(
-                [TokenRecord(text, [False] * 70 + [True] * 40) for text in texts[:6]],
+                [Record(text, [False] * 70 + [True] * 40) for text in texts[:6]],
                 base_path=policy.base.path,
                 adapter_path=adapter,
                 output=Path(folder, str(number)),

@@ -3,6 +3,8 @@
 The rows are four groups of four completions. The model has a sixth of SmolLM2-135M's layers and
 vocabulary, in fp32, since the release needs over 20 GB for all of them. The gradients are compared
 through AdamW's first moment, which is a multiple of them after one step.
+
+Both versions run this file, so it imports the names that the release has.
 """
 
 import json
@@ -16,12 +18,12 @@ import torch
 from safetensors.torch import load_file
 
 from haloforge.config import Settings
-from haloforge.legacy.training import train
 from haloforge.model.bases import BUNDLED, resolve_base
 from haloforge.runtime.session import Session
-from haloforge.train.optimizer_moments import Moments
-from haloforge.train.record import TokenRecord
+from haloforge.train.moments import Moments
+from haloforge.train.record import Record
 from haloforge.train.settings import TrainSettings
+from haloforge.train.trainer import train
 
 LENGTHS = np.geomspace(200, 6000, 16).round().astype(int).reshape(4, 4)
 PROMPTS = (150, 300, 600, 600)
@@ -48,7 +50,7 @@ def records():
     for lengths, prompt in zip(LENGTHS, map(piece, PROMPTS), strict=True):
         for completion in map(piece, lengths - len(prompt)):
             mask = [False] * len(prompt) + [True] * len(completion)
-            yield TokenRecord(prompt + completion, mask, weight=random.normal(), batch=0)
+            yield Record(prompt + completion, mask, weight=random.normal(), batch=0)
 
 
 def step(model, output):
