@@ -84,7 +84,8 @@ def _summary(ported: "Ported") -> str:
     lines = [plural(ported.problems, "problem")]
     for reason, ids in sorted(ported.left_out.items(), key=lambda item: -len(item[1])):
         examples = ", ".join(ids[:_SHOWN_IDS]) + (", ..." if len(ids) > _SHOWN_IDS else "")
-        lines.append(f"  {len(ids)} left out, each because {reason} ({examples})")
+        each = "each " if len(ids) > 1 else ""
+        lines.append(f"  {len(ids)} left out, {each}because {reason} ({examples})")
     if ported.dropped_calls:
         calls = plural(ported.dropped_calls, "call")
         lines.append(f"  {calls} in the tests of the remaining problems could not be ported")

@@ -317,8 +317,8 @@ class RequestSender:
             raise ResourceError(
                 f"{self._backend.url} truncated a prompt of at least {min_tokens:,} tokens to "
                 f"{answer.input_tokens:,}; raise the server's context length (for Ollama, "
-                "OLLAMA_CONTEXT_LENGTH), and repeat the command. This is a false alarm if the "
-                "server does not count cached tokens; then set generate.check_context=false"
+                "OLLAMA_CONTEXT_LENGTH), and repeat the command. If the server only leaves cached "
+                "tokens out of its count, set generate.check_context=false instead"
             )
 
     def _body(self, messages: list[Message]) -> dict[str, Any]:

@@ -402,8 +402,8 @@ def _put(tree: dict[str, Any], keys: Sequence[str], value: Any) -> None:
         inner = tree.setdefault(key, {})
         if not isinstance(inner, dict):
             raise InputError(
-                f"setting '{key}' takes a single value (now {inner!r}), so it has no settings "
-                "below it; remove the dot and what follows it"
+                f"setting '{key}' takes a single value (now {inner!r}), and is not a section with "
+                f"further settings; end the setting's name at '{key}'"
             )
         tree = inner
     tree[keys[-1]] = value

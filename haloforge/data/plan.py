@@ -168,9 +168,8 @@ def _check_test_file_stays_valid(planned: Plan) -> None:
             changed = [key for key in _SPLIT_OPTIONS if earlier.get(key) != current.get(key)]
             if changed:
                 raise InputError(
-                    f"{path} already holds the test split of {name}, which was made with other "
-                    f"options ({', '.join(changed)}); use an --output in another folder, so that "
-                    "it is not overwritten"
+                    f"{path} would be overwritten: it holds a test split of {name} that was made "
+                    f"with other options ({', '.join(changed)}); use an --output in another folder"
                 )
 
 

@@ -136,10 +136,9 @@ def split(
         chosen = part_of_row == number
         if not chosen.any():
             raise InputError(
-                f"{source}: part '{name}' would be empty: rows with the same prompt, id or group "
-                "must stay in one part, and the file has only "
-                f"{plural(len(np.unique(component)), 'such group')}; give the part a larger "
-                "fraction, or use fewer --parts"
+                f"{source}: part '{name}' would be empty, because the rows form only "
+                f"{plural(len(np.unique(component)), 'group')}; give the part a larger share, or "
+                "use fewer --parts. Rows with the same prompt, id or group are never separated"
             )
         counts = np.bincount(difficulty_index[chosen], minlength=len(difficulty_names)).tolist()
         difficulties = Counter(dict(zip(difficulty_names, counts, strict=True)))

@@ -129,9 +129,9 @@ def _convert(
         update = None
     if update and quantization == "F16" and (kept := update.kept("float16")) < MIN_KEPT:
         report.warn(
-            f"export: warning: {1 - kept:.0%} of the adapter's change to the weights is too small "
-            "to survive rounding to F16, so the export may lose part of the fine-tuning; evaluate "
-            "it before you rely on it"
+            f"export: warning: rounding to F16 loses {1 - kept:.0%} of the adapter's change to the "
+            "weights, so the export may be worse than the trained model; evaluate it before you "
+            "rely on it"
         )
     with report.stage("export", len(tensor_files(weights)), "tensors") as stage:
         return file.write(weights, update, path, quantization, stage.advance)

@@ -156,9 +156,9 @@ def _named_rows(location: str, unit: str, records: Iterable[tuple[int, list[str]
                 listed = ", ".join(filter(None, names))
                 raise InputError(
                     f"{place}: expected {num_expected} columns, found {len(cells)}; the header in "
-                    f"{header_place} names the columns ({listed}); remove any lines above "
-                    "the real header, and put quotes around text that contains the separator; if "
-                    "Excel wrote this file as CSV, use the .xlsx file instead"
+                    f"{header_place} names the columns ({listed}). If that is not the real header, "
+                    "remove the lines above the real one. Otherwise, put quotes around text that "
+                    "contains the separator, or use the .xlsx file if the table comes from Excel"
                 )
         row = {name: cell or None for name, cell in zip(names, cells, strict=False) if name}
         yield place, json.dumps(row, ensure_ascii=False)

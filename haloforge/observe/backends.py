@@ -90,8 +90,8 @@ def check_wandb() -> None:
         wandb.login(verify=False)
     except wandb.Error as error:
         raise ResourceError(
-            "observe.trackers names wandb, but no usable API key was found; run `wandb login`, or "
-            f"set WANDB_API_KEY or WANDB_MODE=offline ({error})"
+            "observe.trackers includes wandb, but no usable API key was found; run `wandb login`, "
+            f"or set WANDB_API_KEY or WANDB_MODE=offline ({error})"
         ) from None
 
 

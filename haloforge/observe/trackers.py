@@ -39,7 +39,8 @@ def check_trackers(settings: ObserveSettings) -> None:
     for name in settings.trackers:
         if name in _OPTIONAL and importlib.util.find_spec(name) is None:
             raise ResourceError(
-                f"observe.trackers names {name}, which is not installed; run `pip install {name}`"
+                f"observe.trackers includes {name}, which is not installed; run `pip install "
+                f"{name}`"
             )
         if name == "wandb":
             check_wandb()

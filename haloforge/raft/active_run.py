@@ -118,9 +118,10 @@ class ActiveRun:
                     "harder problems in raft.prompts"
                 )
             raise HaloforgeError(
-                f"raft: none of the {self._last} cycles had samples that were good enough to "
-                "train on, so no adapter was trained; raise raft.cycles, or start again in a new "
-                "--output with a stronger model or a higher raft.samples_per_prompt"
+                f"raft: none of the {self._last} cycles had samples that were good enough to train "
+                "on, so no adapter was trained; raise raft.cycles to keep trying. To use a "
+                "stronger model or a higher raft.samples_per_prompt, start again with a new "
+                "--output"
             )
         return self._policies.of(self._last)
 

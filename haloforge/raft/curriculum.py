@@ -106,9 +106,8 @@ def plan(
     if not chosen and not schedule_of(settings).may_skip:
         raise HaloforgeError(
             f"raft cycle {cycle}: the curriculum leaves no problem to sample ({easy} skipped as "
-            f"too easy, {hard} as too hard); start again in a new --output with other problems, a "
-            "wider range of pass rates (raft.curriculum_bounds), or fewer cycles before a skipped "
-            "problem is retried (raft.curriculum_rest)"
+            f"too easy, {hard} as too hard); use other problems, widen raft.curriculum_bounds or "
+            "lower raft.curriculum_rest. Then start again with a new --output"
         )
     return CyclePlan(chosen, measured, len(problems) - measured, easy, hard)
 

@@ -115,8 +115,8 @@ def problem_in(row: Mapping[str, Any]) -> Problem:
     if not problem.has_tests and "judge" not in fields:
         if column := unread_tests_column(filled):
             raise InputError(
-                f"column '{column}' seems to hold tests, but tests are not read from a column of "
-                "that name; rename the column to 'tests'"
+                f"column '{column}' seems to hold tests, but it would be ignored; rename the "
+                "column to 'tests'"
             )
         warn_once(
             "a row has no tests, so its reward says only whether the program compiles; tests are "

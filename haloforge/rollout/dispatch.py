@@ -213,9 +213,9 @@ class Dispatch(Generic[Row]):
         ended, _ = ray.wait(pending, num_returns=1, timeout=timeout)
         if is_stalled and not ended:
             raise InfraError(
-                f"no engine came back within {self._restart_timeout_s:g} s "
-                "(rollout.start_timeout_s) after all engines died; check that the cluster still "
-                "has a node with free CPUs or GPUs for an engine"
+                f"all engines died, and no engine came back within {self._restart_timeout_s:g} s "
+                "(rollout.start_timeout_s); check that the cluster still has a node with free CPUs "
+                "or GPUs for an engine"
             )
         return ray.wait(pending, num_returns=len(pending), timeout=0)[0]
 

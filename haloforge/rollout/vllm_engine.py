@@ -251,16 +251,16 @@ class VllmEngine(Engine):
             )
         if policy.lora_rank > self._lora_rank:
             raise ResourceError(
-                f"{policy.name} is an adapter of rank {policy.lora_rank}, but vLLM was started "
-                f"for an earlier adapter, and allows at most rank {self._lora_rank}; set "
-                "rollout.policy_swap=merge to merge each adapter before it is loaded"
+                f"{policy.name} is an adapter of rank {policy.lora_rank}, but the running vLLM "
+                f"engine allows at most rank {self._lora_rank}; set rollout.policy_swap=merge to "
+                "merge each adapter before it is loaded"
             )
         missing = layers_outside(policy, self._lora_layers)
         if missing:
             raise ResourceError(
-                f"{policy.name} has LoRA weights for {', '.join(missing)}, but vLLM was started "
-                "for an earlier adapter without them; set rollout.policy_swap=merge to merge each "
-                "adapter before it is loaded"
+                f"{policy.name} has LoRA weights for {', '.join(missing)}, but the running vLLM "
+                "engine was started without LoRA on those layers; set rollout.policy_swap=merge to "
+                "merge each adapter before it is loaded"
             )
         if self._adapter is not None:
             await self._llm.remove_lora(self._adapter.lora_int_id)

@@ -391,8 +391,8 @@ class Nodes:
                     self._request(what, bundles(find(possible_nodes)))
                 except ResourceError as error:
                     raise ResourceError(
-                        f"{error}; the autoscaler cannot help, because its maximum of "
-                        f"{len(possible_nodes)} nodes is not enough either"
+                        f"{error}; this is so even if the autoscaler grows the cluster to its "
+                        f"maximum of {len(possible_nodes)} nodes"
                     ) from None
             elif what not in self._had_room:
                 raise no_room_error

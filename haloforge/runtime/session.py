@@ -273,9 +273,9 @@ class Session(BaseSession):
             if not (trainers and trainers.is_offloaded and pool.engines):
                 raise
             self.report.warn(
-                f"engines: warning: {error}; the engines may have run out of GPU memory, so from "
-                "now on the trainers exit after each cycle to release their GPU memory; the run "
-                "continues, but each cycle takes longer"
+                f"engines: warning: {error}; the GPUs may have run out of memory. The run "
+                "continues, but more slowly, because the trainers now exit after each cycle to "
+                "free their memory"
             )
             trainers.persists = False
             trainers.stop()

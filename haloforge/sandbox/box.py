@@ -208,8 +208,8 @@ class Box:
             self.kill()
             took = now - self._start
             raise InfraError(
-                f"this machine is too busy: a program waited for a CPU for {self._starved_s:.0f} "
-                f"of its {took:.0f} s; stop other processes, or lower verify.max_actors"
+                f"this machine is too busy: a program spent {self._starved_s:.0f} of {took:.0f} "
+                "seconds waiting for a CPU; stop other processes, or lower verify.max_actors"
             )
 
     def _measure_starvation(self) -> None:

@@ -112,9 +112,9 @@ class Lease:
                 self._check_and_renew()
         if self._lost:
             raise TakenOverError(
-                f"{self._uri}: this process has lost its lock on the run, because another one now "
-                f"writes there or the file {LEASE} was deleted; once no other process is running, "
-                "repeat the command to resume"
+                f"{self._uri}: this process has lost its lock on the run. Another process has "
+                f"taken over the run, or the file {LEASE} was deleted; make sure that no other "
+                "process uses the run, and repeat the command to resume"
             )
 
     def leave(self) -> None:

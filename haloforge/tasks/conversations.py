@@ -254,9 +254,9 @@ def _pair_fields(
             column_by_field = {renames.get(column, column): column for column in filled}
             options = _map_options(question_column, answer_column, column_by_field)
             raise InputError(
-                f"{place}: the row has a field '{name}' besides '{question_column}' and "
-                f"'{answer_column}', and it is unclear what to do with it; to ignore that field, "
-                f"convert the file with `halo-forge data prepare {options}`"
+                f"{place}: the row has an unexpected field '{name}' besides '{question_column}' "
+                f"and '{answer_column}'; to ignore that field, convert the file with `halo-forge "
+                f"data prepare {options}`"
             )
     return fields
 

@@ -279,7 +279,7 @@ def choose_problems(
         raise InputError(
             f"{choice.exclude}: none of its ids matches a problem in {choice.prompts}; it has ids "
             f"such as '{min(excluded)}', but the problems have ids such as "
-            f"'{problems[0].problem_id}'"
+            f"'{problems[0].problem_id}'; correct the ids, or remove the exclude setting"
         )
     kept = [problem for problem in problems if problem.problem_id not in excluded]
     if not kept:

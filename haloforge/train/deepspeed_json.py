@@ -146,8 +146,8 @@ def check_adamw(path: str, given: Mapping[str, Any]) -> None:
     for name, value in values.items():
         if value is not None and name in given and _differ(given[name], value):
             raise InputError(
-                f"{path} sets {value} in optimizer.params, but the setting train.{name} for the "
-                f"same value is {given[name]}; set each value in only one place"
+                f"optimizer.params in {path} gives train.{name} the value {value}, but the "
+                f"settings give it {given[name]}; set each value in only one place"
             )
 
 

@@ -47,8 +47,8 @@ class TokenRecord(NamedTuple):
             )
         if any(self.mask[:1]):
             raise ValueError(
-                "expected a mask that is False for the first token, which cannot have a loss "
-                "because no token precedes it"
+                "expected a mask that is False for the first token, because no token precedes it "
+                "to predict it from; give the row a prompt of at least one token"
             )
         if self.logprobs is not None and len(self.logprobs) != sum(self.mask):
             raise ValueError("expected one log-probability for each token whose mask is True")

@@ -139,8 +139,8 @@ class PlaceholderFormat(FileFormat):
         [name] = self.problem.solution_files
         if file_text(tree, name).count(str(self.problem.placeholder)) != 1:
             raise InputError(
-                f"field 'placeholder': its text must occur exactly once in {name}, but is missing "
-                "or repeated"
+                f"field 'placeholder': its text must occur exactly once in {name}; choose a text "
+                "that is unique in that file"
             )
 
     def changed_file(self, tree: Tree, name: str, code: str, parser: Parse) -> str:

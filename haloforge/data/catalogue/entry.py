@@ -128,8 +128,8 @@ class Entry(BaseModel, extra="forbid", frozen=True):
         )
         if self.fields and lacking:
             raise ValueError(
-                f"field 'fields': the entry for '{lacking[0]}' is missing, which the row format "
-                f"'{self.adapter}' needs; add `{lacking[0]}: COLUMN`"
+                f"field 'fields': the row format '{self.adapter}' needs to know which column holds "
+                f"'{lacking[0]}'; add `{lacking[0]}: COLUMN`"
             )
         return self
 

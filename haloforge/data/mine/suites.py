@@ -93,7 +93,7 @@ class Suites:
                 explanation += f"; {Cause(*run.cause)}"
             workers.report.warn(
                 f"warning: the unchanged project fails {plural(failed, 'test')}, such as "
-                f"{self.failing[0]}; no problem will use a failing test; {explanation}"
+                f"{self.failing[0]}; failing tests are left out of the problems; {explanation}"
             )
 
     @property

@@ -87,8 +87,8 @@ def port_tests(problem: Problem, verifier: Verifier, add_inputs: bool, seed: int
     # More than half of the recorded calls must give the same result again.
     if 2 * len(confirmed) <= len(calls):
         raise NotPortableError(
-            "its results would not repeat in another language: they depend on chance, the order "
-            "of a set, or int versus float"
+            "another language could not reproduce its expected results, which depend on chance, "
+            "the order of a set, or int versus float"
         )
 
     tests = confirmed + _most_varied([*unmatched.values()], confirmed)

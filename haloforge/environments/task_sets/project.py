@@ -72,9 +72,9 @@ class RecipeProject(PythonProject):
         # If not even pip, setuptools and wheel could be installed, the package index is at fault.
         if {*_ALWAYS_IN_CONDA} <= {*self.left_out}:
             raise InputError(
-                "the package index cannot be reached, or it does not list upload dates; check the "
-                "network and the index that uv uses (the dates are needed to install the versions "
-                "that were current when a task was written)"
+                "the package index cannot be reached, or it does not list upload dates, which are "
+                "needed to choose each task's package versions; check the network and the index "
+                "that uv uses"
             )
         if not (self._installs.isolates_build and (folder / "pyproject.toml").exists()):
             # Build without isolation, as pip used to do for a project that has only a setup.py.

@@ -151,8 +151,8 @@ class EngineEpisodes:
             template = Template.of(self._tokenizer)
         except ValueError as error:
             raise InputError(
-                f"rollout.max_turns: the chat template of {policy.name} does not allow a second "
-                f"turn ({error}); set rollout.max_turns=1, or use another model"
+                f"rollout.max_turns is above 1, but the chat template of {policy.name} does not "
+                f"allow a second turn; set rollout.max_turns=1, or use another model ({error})"
             ) from None
         # With native tool calls, the engines must parse calls in the model's own format. One engine
         # is asked now, so that a missing parser is reported before any episode begins.

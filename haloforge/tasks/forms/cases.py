@@ -314,7 +314,10 @@ def unpack(value: Any) -> Any:
             except (*UNPARSED, TypeError):
                 continue
         else:
-            raise ValueError(f"expected JSON, found {value!r:.40}")
+            raise ValueError(
+                f"expected JSON that lists inputs and outputs, found {value!r:.40}; put tests that "
+                "are code in 'test_code'"
+            )
         if is_too_deep(value):
             raise ValueError(f"the JSON is {TOO_DEEP}")
     return value

@@ -258,8 +258,8 @@ class Server:
         with self.turn:
             if not self.depth:
                 raise RuntimeError(
-                    "the solution used an object that the tests had passed in after the call had "
-                    "returned, for example from a thread; this is not supported"
+                    "the solution used an object from the tests after its function had returned, "
+                    "for example in a background thread; this is not supported"
                 )
             request = ["ask", operation, number, operands, named.items(), self.printed.text()]
             self.lines.write(self.codec.to_line(request))

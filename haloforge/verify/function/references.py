@@ -282,8 +282,7 @@ class Lending:
         special = f"__{operation}__" if operation in ("next", "await") else operation
         if special not in self.specials[type(target), is_open(target)]:
             raise TypeError(
-                f"the test runner does not let the solution use {operation} on this object, which "
-                "the tests made"
+                f"the solution may not use {operation} on an object that belongs to the tests"
             )
         return perform(operation, target, *operands, **dict(named))
 
@@ -334,8 +333,8 @@ def check_writable(target: Any, name: str, value: Any) -> str:
     is_method = callable(getattr(type(target), name, None)) or isinstance(target, type)
     if is_method or (isinstance(value, Remote) and type(target).__module__ == MOCK):
         raise AttributeError(
-            f"the test runner does not let the solution set '{name}' of a {type(target).__name__} "
-            "that the tests made"
+            f"the solution may not replace '{name}' on the tests' {type(target).__name__}, because "
+            "it could fake results that way"
         )
     return check_readable(target, name)
 

@@ -138,7 +138,7 @@ class PatchedProject(Project):
                 f"field '{field}' does not apply to the project as a patch: {error}"
             ) from None
         if edits and not changes:
-            raise InputError(f"field '{field}' changes no file; give a diff that does")
+            raise InputError(f"field '{field}' changes no file; give a diff with an edit")
         return changes
 
     def changes(self, edits: str) -> Changes:

@@ -73,9 +73,9 @@ class Variations:
             self.files = self._choose_variations()
         except sqlite3.Error as error:
             raise ProblemFaultError(
-                f"{AT_FAULT}database is not supported ({error}): extra test databases, which "
-                "catch hard-coded answers, cannot be generated from it; remove that feature from "
-                "the schema, or leave the problem out"
+                f"{AT_FAULT}database is not supported, because no test copies with other rows can "
+                f"be made from it ({error}); remove the cause from the schema, or leave the "
+                "problem out"
             ) from None
 
     @property

@@ -170,8 +170,8 @@ def configured(
         if file.extends and language_of(file.extends) == row.language:
             if file.check and row.check:
                 raise InputError(
-                    f"verify.languages: {row.language} has more than one 'check' command; set "
-                    "'check' in only one of its language files"
+                    f"verify.languages: two of the files in this setting give {row.language} a "
+                    "'check' command; remove 'check' from one of them"
                 )
             row = replace(
                 row.with_flags(file.flags),

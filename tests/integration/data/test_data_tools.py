@@ -125,7 +125,7 @@ def test_tables_and_faults(data, tmp_path):
             ("prompts", "twice.jsonl"),
             "line 1: field 'problem_id': two different prompts have the id '1'",
         ),
-        (("split", "twice.jsonl"), "in one part, and the file has only 1 such group"),
+        (("split", "twice.jsonl"), "because the rows form only 1 group"),
         (("split", "none.jsonl"), "none.jsonl: no such file"),
     ):
         name, file = arguments

@@ -112,7 +112,7 @@ def test_calls_in_any_form(held):
     [
         ({"question": ["2"], "reply": ["4"]}, "expected tests, each with 'input' and 'output'"),
         ([{"input": "2"}], "expected tests, each with 'input' and 'output'"),
-        (["f(2) == 4"], "expected JSON, found 'f(2) == 4'"),
+        (["f(2) == 4"], "inputs and outputs, found 'f(2) == 4'"),
         ("42", "expected tests, each with 'input' and 'output', found 42"),
         ("{'input': {1, 2}, 'output': 3}", "expected JSON"),
         ("[" * 10**5, "expected JSON"),

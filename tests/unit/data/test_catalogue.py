@@ -89,7 +89,7 @@ def test_the_list_tells_all_of_one_entry():
         ("{language: python}", "{speed: 5}", "field 'options', field 'speed': Extra inputs"),
         ("{language: python}", "{language: cobol}", "field 'language': unknown language 'cobol'"),
         ("{prompt: question", "{promt: question", "field 'fields': adapter 'problem' has no field"),
-        ("{prompt: question, ", "{", "field 'fields': the entry for 'prompt' is missing"),
+        ("{prompt: question, ", "{", "needs to know which column holds 'prompt'"),
         ("{path: rows.jsonl}", "{path: a, hub: b/c}", "field 'origin': give exactly one of 'hub'"),
         ("{path: rows.jsonl}", "{hub: b/c, revision: main}", "field 'origin.revision': String"),
         ("{used_for: train}", "{used_for: fun}", "field 'splits.train.used_for': Input should be"),

@@ -67,8 +67,8 @@ def test_trainers_end_if_engines_cannot_wake_beside_them(capsys):
     session.trainer_pool = trainers
     assert session._set_policy(engines, "next") == 1.5 and not trainers.persists
     assert (
-        "out of memory; the engines may have run out of GPU memory, so from now on the trainers "
-        "exit after each cycle" in capsys.readouterr().err
+        "out of memory; the GPUs may have run out of memory. The run continues, but more slowly, "
+        "because the trainers now exit after each cycle" in capsys.readouterr().err
     )
     with pytest.raises(InfraError):
         session._set_policy(engines, "broken")

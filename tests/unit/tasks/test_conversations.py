@@ -187,11 +187,11 @@ def test_what_gives_no_answer_to_learn_is_left_out_and_counted():
         ({"conversations": "Hello."}, "field 'conversations': expected a list of turns"),
         (
             {"prompt": ASKED, "completion": ANSWER, "label": False},
-            "has a field 'label' besides",
+            "has an unexpected field 'label' besides",
         ),
         (
             {"question": ASKED, "answer": ANSWER, "solution": CODE},
-            "has a field 'solution' besides",
+            "has an unexpected field 'solution' besides",
         ),
         (
             {
@@ -199,7 +199,7 @@ def test_what_gives_no_answer_to_learn_is_left_out_and_counted():
                 "answer": ANSWER,
                 "prompt": f"{CODE} is a list. {ASKED}" + "!" * 40,
             },
-            "has a field 'prompt' besides",
+            "has an unexpected field 'prompt' besides",
         ),
         (
             {"instruction": ASKED, "context": CODE, "response": ANSWER, "output": CODE},

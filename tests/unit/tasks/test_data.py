@@ -165,7 +165,7 @@ def test_problems_of_a_table_are_those_of_json_lines(tmp_path):
     assert read_problems(str(tmp_path / "p.csv")) == lines
     pq.write_table(pa.Table.from_pylist([{**row, "messages": None}]), tmp_path / "p.parquet")
     assert read_problems(str(tmp_path / "p.parquet")) == lines
-    with pytest.raises(InputError, match="line 1: field 'tests': expected JSON, found '1 2'"):
+    with pytest.raises(InputError, match=r"line 1: field 'tests': expected JSON .* found '1 2'"):
         read_problems(str(jsonl(tmp_path / "p.jsonl", {**row, "tests": "1 2"})))
 
 
