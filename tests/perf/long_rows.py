@@ -15,12 +15,12 @@ from tempfile import TemporaryDirectory
 
 import numpy as np
 import torch
+from haloforge.train.moments import Moments
 from safetensors.torch import load_file
 
 from haloforge.config import Settings
 from haloforge.model.bases import BUNDLED, resolve_base
 from haloforge.runtime.session import Session
-from haloforge.train.moments import Moments
 from haloforge.train.record import Record
 from haloforge.train.settings import TrainSettings
 from haloforge.train.trainer import train
