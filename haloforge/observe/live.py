@@ -80,7 +80,9 @@ class LiveReport:
                 stdin=subprocess.DEVNULL,
                 stdout=subprocess.DEVNULL,
                 stderr=subprocess.PIPE,
-                start_new_session=True,  # Ctrl-C should reach the run, but not the subprocess.
+                # Ctrl-C should reach the run, but not the subprocess. A new session would cancel
+                # the low priority, since Linux's autogroups give each session an equal CPU share.
+                process_group=0,
                 text=True,
                 errors="replace",
             )

@@ -135,6 +135,9 @@ def test_a_run_that_is_killed_leaves_no_report_s_process(tmp_path):
         pid = int((tmp_path / "pid").read_text())
         os.kill(pid, 0)
         assert os.getpriority(os.PRIO_PROCESS, pid) == 19
+        # A priority counts only within a session, and Ctrl-C goes to a process group.
+        assert os.getsid(pid) == os.getsid(driver.pid)
+        assert os.getpgid(pid) != os.getpgid(driver.pid)
     finally:
         driver.send_signal(signal.SIGKILL)
         driver.wait()
