@@ -27,8 +27,8 @@ def offline():
         for name, value in proxies.items():
             patch.setenv(name, value)
             patch.setenv(name.upper(), value)
-        for name in ("AWS_EC2_METADATA_DISABLED", "DO_NOT_TRACK"):
-            patch.setenv(name, "true")
+        patch.setenv("AWS_EC2_METADATA_DISABLED", "true")
+        patch.setenv("DO_NOT_TRACK", "1")  # vLLM accepts no other value.
         patch.setenv("RAY_USAGE_STATS_ENABLED", "0")
         yield
 
