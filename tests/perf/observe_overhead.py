@@ -60,6 +60,7 @@ def cycle(pool, settings, samples, run):
         observer=observer,
         engines=lambda _: pool,
     )
+    run.mkdir()  # TensorBoard's tracker would otherwise turn itself off.
     observer.enter(run, "raft", settings.model_dump(mode="json"))
     observer.engines(pool)
     shape = Sampling(temperature=0.7, top_p=1.0, max_tokens=256, stop_at_fence=True)

@@ -143,7 +143,7 @@ def test_a_held_out_file_stays_while_another_is_apart_from_it(tmp_path):
         ("language", {"language": "python"}),
     )
     for changed, choices in others:
-        with pytest.raises(InputError, match=rf"of a\.jsonl, .* other options \({changed}\);"):
+        with pytest.raises(InputError, match=rf"of a\.jsonl .* other options \({changed}\);"):
             plan(source, tmp_path / "b.jsonl", **{"purpose": "sft", **choices})
     assert plan(source, tmp_path / "b.jsonl", "sft", seed=1, keep_all=True)
     assert plan(source, tmp_path / "b.jsonl", "problems")
