@@ -261,8 +261,8 @@ class RaftSettings(Section):
             for name in _LONG_CYCLES_ONLY:
                 if getattr(self, name) != type(self).model_fields[name].default:
                     raise InputError(
-                        f"raft.{name} cannot be used with raft.problems_per_cycle, because it "
-                        "needs every cycle to sample all problems; remove one of the two settings"
+                        f"raft.{name} cannot be used with raft.problems_per_cycle, because "
+                        f"raft.{name} needs every cycle to sample all problems; remove one of them"
                     )
         if self.adaptive and self.samples_per_prompt < 3:
             raise InputError("raft.adaptive needs raft.samples_per_prompt of 3 or more")

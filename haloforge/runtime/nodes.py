@@ -391,8 +391,8 @@ class Nodes:
                     self._request(what, bundles(find(possible_nodes)))
                 except ResourceError as error:
                     raise ResourceError(
-                        f"{error}; this is so even if the autoscaler grows the cluster to its "
-                        f"maximum of {len(possible_nodes)} nodes"
+                        f"{error}; the run does not fit even if the autoscaler grows the cluster "
+                        f"to its maximum of {len(possible_nodes)} nodes"
                     ) from None
             elif what not in self._had_room:
                 raise no_room_error

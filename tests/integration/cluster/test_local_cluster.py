@@ -216,8 +216,8 @@ WRONG = [
     ("ray.compute_resource=a100", "no node has a CPU and the Ray resource 'a100'"),
     (
         "ray.scales_to=[{count: 2, resources: {CPU: 4, gpu: 1}}]; rollout.engines=64",
-        "64 CPU engines need one CPU each, but Ray has 8; lower rollout.engines; this is so even "
-        "if the autoscaler grows the cluster to its maximum of 2 nodes",
+        "64 CPU engines need one CPU each, but Ray has 8; lower rollout.engines; the run does not "
+        "fit even if the autoscaler grows the cluster to its maximum of 2 nodes",
     ),
     ("train.workers=500", "1 engines and 500 trainers takes"),
     ("rollout.kv_cache_gb=900", "GB of memory to swap the policy (KV cache 900.0"),

@@ -146,7 +146,7 @@ def test_nodes_that_may_come_are_asked_for_and_waited_for(cloud, capsys):
         (["rollout.tensor_parallel=8"], r"needs 9 GPUs .* Ray has 8"),
         (
             ["rollout.tensor_parallel=5"],
-            r"tensor_parallel to at most 4; this is so even if .* its maximum of 3 nodes",
+            r"tensor_parallel to at most 4; the run does not fit even if .* maximum of 3 nodes",
         ),
         (["rollout.placement=colocated", "rollout.engines=3"], r"per GPU, and Ray has 8 GPUs"),
         (["ray.compute_resource=gpu"], r"'gpu' that ray.compute_resource requires; .* autoscaler"),
