@@ -39,7 +39,7 @@ def setup_command(stack: str | None, dry_run: bool) -> None:
     if dry_run:
         click.echo(shlex.join(command))
         return
-    count = (PINS / f"{chosen}.txt").read_text().count("==")
+    count = len((PINS / f"{chosen}.txt").read_text().splitlines())
     click.echo(f"Installing {count} packages for {chosen}, which takes a few minutes ...", err=True)
     # UV_SYSTEM_CERTS makes uv trust the system's certificates, which a company proxy may need.
     installed = subprocess.run(command, env={"UV_SYSTEM_CERTS": "1", **os.environ})
