@@ -99,8 +99,8 @@ def score(
     counted = [row for row in judged if row.verdict["problem_id"] not in faulty_ids]
     if faulty_ids and not counted:
         raise InputError(
-            f"no problem is left to score after leaving out {at_fault(sorted(faulty_ids))}; the "
-            "column 'diagnostics' in the output's verdicts/ folder says what to fix"
+            f"no problem is left to score after leaving out {at_fault(sorted(faulty_ids))}; "
+            "`halo-forge samples OUTPUT --full` shows the errors in those tests"
         )
     if later is not None:
         later = [row for row in later if row.verdict["problem_id"] not in faulty_ids]

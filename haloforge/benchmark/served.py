@@ -57,9 +57,9 @@ def ask_and_judge(
     plain = [problem.problem_id for problem in job.problems if not Task(problem).prompt.is_chat]
     if plain:
         raise InputError(
-            f"a server can be benchmarked only with chat prompts, but problem '{plain[0]}' is a "
-            "text to complete; replace its field 'prefix' with 'prompt', or for a built-in suite "
-            "set benchmark.prompt_style=instruct"
+            f"a server can be benchmarked only with chat prompts, but problem '{plain[0]}' has a "
+            "raw 'prefix' to continue; rewrite that as an instruction in the field 'prompt' (for "
+            "a built-in suite, set benchmark.prompt_style=instruct)"
         )
     server = server.sampling_as(job.sampling, settings.generate)
     missing = ServerSource(session, server, settings.system, verify=settings.verify).fill(job)
@@ -69,8 +69,8 @@ def ask_and_judge(
     unanswered = f"{job.title}: {missing.num_samples} of {total} requests have no answer"
     if missing.out_of_budget:
         raise ResourceError(
-            f"{unanswered}, because the total token budget generate.max_tokens is used up; raise "
-            "that setting and repeat the command"
+            f"{unanswered}, because the whole run's token budget generate.max_tokens is used up; "
+            "raise that setting and repeat the command"
         )
     raise InfraError(
         f"{unanswered}, such as one for problem '{missing.problem_id}' ({missing.failure}); repeat "

@@ -170,8 +170,9 @@ def _backend_and_model(writer: str) -> tuple[str, str | None]:
     backend = backend_of(writer)
     if backend is None:
         raise click.UsageError(
-            f"no backend is known to offer the model '{writer}'; add --backend, or start "
-            f"`halo-forge serve --model {writer}` and add --backend haloforge"
+            f"cannot tell which server has the model '{writer}'; add --backend with its URL or a "
+            f"name from --list, or start `halo-forge serve --model {writer}` and add --backend "
+            "haloforge"
         )
     return backend, writer
 

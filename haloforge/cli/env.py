@@ -189,7 +189,10 @@ def _prepare_tasks(
     show(as_json, lambda: readiness_tree(results, output), lambda: readiness_table(results, output))
     # A result's `cause` says why the task is not ready. A ready task has none.
     if lost := sum(result.cause is Cause.INFRA_ERROR for result in results):
-        raise InfraError(f"{lost} of the tasks could not be checked; repeat the command to retry")
+        raise InfraError(
+            f"the tests of {lost} of the tasks could not be run, because of infrastructure errors "
+            "(see the results above); repeat the command to retry these tasks"
+        )
     if all(result.cause for result in results):
         raise HaloforgeError("no task is ready for use; the results above give the causes")
 

@@ -93,12 +93,14 @@ class Backend(BaseModel, extra="forbid", frozen=True):
             )
         if not self.key:
             return InputError(
-                f"{self.url}: a request with no key is not accepted ({said}); give the server's "
-                f"URL instead of its name, and set {CUSTOM_KEY_VARIABLE}"
+                f"{self.url}: a request with no key is not accepted ({said}); this backend "
+                f"never sends a key, so use --backend {self.url} instead, and set "
+                f"{CUSTOM_KEY_VARIABLE}"
             )
-        also = "" if self._trusts_server() else f" and {CUSTOM_URL_VARIABLE}={self.url}"
+        allow = f", and set {CUSTOM_URL_VARIABLE}={self.url} to allow sending the key to this host"
+        also = "" if self._trusts_server() else allow
         return InputError(
-            f"{self.url} requires a key: set {self.key}{also} in the environment ({said})"
+            f"{self.url} requires a key: set {self.key} in the environment{also} ({said})"
         )
 
     def _key_to_send(self) -> str:
@@ -125,7 +127,7 @@ class Backend(BaseModel, extra="forbid", frozen=True):
 
     @property
     def model_choice_hint(self) -> str:
-        """A hint for error messages: how to select another model, and how old the price list is."""
+        """A hint for cost estimates: how to select another model, and how old the price list is."""
         listed_models = self.prices.keys() - {OTHERS}
         date_note = f"; model names and prices are from {self.priced}" if listed_models else ""
         return f"use {self.option} to choose another model{date_note}"

@@ -117,7 +117,7 @@ def answer_in(
         ) from None
     if finish in _SERVER_FAILURES:
         raise RequestFailedError(
-            f"the server aborted its answer ({finish}); check the server's log", again=True
+            f"the server aborted generation with finish_reason '{finish}'", again=True
         )
     output_tokens = output_tokens if output_tokens > 0 else estimate_text_tokens(text)
     return Answer(request, text, finish, input_tokens, output_tokens, limit, fields)
@@ -210,8 +210,8 @@ def _error_for_status(
         return backend.refused(reason)
     if status == 404 or (status == 400 and _UNKNOWN_MODEL.search(error_text)):
         return InputError(
-            f"{backend.url}: no such address, or no model '{backend.model}' ({reason}); "
-            f"{backend.model_choice_hint}"
+            f"{backend.url}: the model '{backend.model}' was not found at this URL ({reason}); use "
+            f"{backend.option} to choose another model, or check the URL"
         )
     should_retry = status in _RETRIED_STATUSES or status >= 500
     if not should_retry and _TOKEN_LIMIT_TOO_HIGH.search(message):

@@ -315,10 +315,10 @@ class RequestSender:
         """
         if self._settings.check_context and _MIN_CONTEXT <= answer.input_tokens < min_tokens:
             raise ResourceError(
-                f"{self._backend.url} truncated a prompt of at least {min_tokens:,} tokens to "
-                f"{answer.input_tokens:,}; raise the server's context length (for Ollama, "
-                "OLLAMA_CONTEXT_LENGTH), and repeat the command. If the server only leaves cached "
-                "tokens out of its count, set generate.check_context=false instead"
+                f"{self._backend.url} seems to have truncated a prompt of at least {min_tokens:,} "
+                f"tokens, as it reports prompt_tokens={answer.input_tokens}; raise the server's "
+                "context length (for Ollama, OLLAMA_CONTEXT_LENGTH), or set "
+                "generate.check_context=false if the prompt already fits in it"
             )
 
     def _body(self, messages: list[Message]) -> dict[str, Any]:

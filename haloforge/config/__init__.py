@@ -390,20 +390,23 @@ def _check_secrets(settings: Settings) -> None:
                 raise InputError(f"setting {name}: {error}") from None
     for name, text in (("system", settings.system), ("verify.verifier", settings.verify.verifier)):
         if text and redacted(text) != text:
+            what = "the system prompt in the setting" if name == "system" else "the setting"
             raise InputError(
-                f"the setting '{name}' contains a password or a key, which would be stored with "
-                "the run; remove the secret"
+                f"{what} '{name}' contains a password or a key, which would be stored with the "
+                "run; remove any URL credentials, Authorization header, or value of a secret "
+                "variable such as HF_TOKEN"
             )
 
 
 def _put(tree: dict[str, Any], keys: Sequence[str], value: Any) -> None:
     """Sets the value at the path `keys` in a tree of settings, and creates missing sections."""
-    for key in keys[:-1]:
+    for depth, key in enumerate(keys[:-1], start=1):
         inner = tree.setdefault(key, {})
         if not isinstance(inner, dict):
+            name = ".".join(keys[:depth])
             raise InputError(
-                f"setting '{key}' takes a single value (now {inner!r}), and is not a section with "
-                f"further settings; end the setting's name at '{key}'"
+                f"setting '{name}' takes a single value (now {inner!r}), so it has no key "
+                f"'{keys[depth]}'; use --set {name}=VALUE"
             )
         tree = inner
     tree[keys[-1]] = value

@@ -254,15 +254,21 @@ class RaftSettings(Section):
             raise InputError("raft.eval_every needs raft.eval_prompts")
         if self.steps_per_cycle > (self.problems_per_cycle or 1):
             raise InputError(
-                "raft.steps_per_cycle needs raft.problems_per_cycle to be at least "
-                f"{self.steps_per_cycle}, because each step takes at least one problem"
+                f"raft.steps_per_cycle={self.steps_per_cycle} needs raft.problems_per_cycle to be "
+                f"at least {self.steps_per_cycle} (now {self.problems_per_cycle or 'not set'}), "
+                "because each step takes at least one problem"
             )
         if self.problems_per_cycle:
             for name in _LONG_CYCLES_ONLY:
                 if getattr(self, name) != type(self).model_fields[name].default:
+                    effect = (
+                        "trains each cycle only on its own samples"
+                        if name == "train_on"
+                        else "uses one learning-rate schedule (train.schedule) for all cycles"
+                    )
                     raise InputError(
-                        f"raft.{name} cannot be used with raft.problems_per_cycle, because "
-                        f"raft.{name} needs every cycle to sample all problems; remove one of them"
+                        f"raft.{name} cannot be used with raft.problems_per_cycle, which {effect}; "
+                        "remove one of the two settings"
                     )
         if self.adaptive and self.samples_per_prompt < 3:
             raise InputError("raft.adaptive needs raft.samples_per_prompt of 3 or more")
@@ -308,7 +314,8 @@ class RaftSettings(Section):
                 )
         for name, needed in _NEEDS.items():
             if name in changed and needed not in changed:
-                raise InputError(f"raft.{name} needs raft.{needed}")
+                unit = "tokens" if needed == "overlong_buffer" else "problems"
+                raise InputError(f"raft.{name} needs raft.{needed}; set that to a number of {unit}")
         for name in _SYNCHRONOUS:
             if self.max_staleness and name in changed:
                 raise InputError(

@@ -60,7 +60,8 @@ class ServeSettings(Section):
             low = getattr(self, name)
             high = getattr(self, limit)
             if low > high:
+                note = "" if limit in self.model_fields_set else " (the default)"
                 raise ValueError(
-                    f"{name}={low} is more than {limit}={high}; lower {name} or raise {limit}"
+                    f"{name}={low} is more than {limit}={high}{note}; lower {name} or raise {limit}"
                 )
         return self

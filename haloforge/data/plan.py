@@ -130,9 +130,10 @@ def plan(
         purpose = "sft" if default_use == "sft" else "problems"
     # A data set that is only listed as a benchmark may be prepared for either purpose.
     elif purpose not in uses and uses != ["benchmark"]:
+        other = "problems" if purpose == "sft" else "sft"
         raise InputError(
-            f"{source.label or source.origin}: --for {purpose} is not possible; this data can be "
-            f"used only for {', '.join(uses)}"
+            f"{source.label or source.origin}: --for {purpose} is not possible; the catalogue "
+            f"offers this data set only for {', '.join(uses)}, so use --for {other}"
         )
     planned = Plan(source, output, purpose, language, **choices)
     if output == planned.test_output and not planned.keep_all:
@@ -168,8 +169,9 @@ def _check_test_file_stays_valid(planned: Plan) -> None:
             changed = [key for key in _SPLIT_OPTIONS if earlier.get(key) != current.get(key)]
             if changed:
                 raise InputError(
-                    f"{path} would be overwritten: it holds a test split of {name} that was made "
-                    f"with other options ({', '.join(changed)}); use an --output in another folder"
+                    f"{path} would be overwritten: an earlier run wrote it as the test split of "
+                    f"{name} and used other options ({', '.join(changed)}); use an --output in "
+                    "another folder"
                 )
 
 

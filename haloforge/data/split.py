@@ -135,10 +135,12 @@ def split(
     for number, (name, path) in enumerate(zip(shares, made_of.outputs.paths, strict=True)):
         chosen = part_of_row == number
         if not chosen.any():
+            groups = len(np.unique(component))
+            remedy = "add other prompts" if groups < len(shares) else "give the part a larger share"
             raise InputError(
                 f"{source}: part '{name}' would be empty, because the rows form only "
-                f"{plural(len(np.unique(component)), 'group')}; give the part a larger share, or "
-                "use fewer --parts. Rows with the same prompt, id or group are never separated"
+                f"{plural(groups, 'group')} (rows with the same prompt, id or group stay "
+                f"together); {remedy}, or use fewer --parts"
             )
         counts = np.bincount(difficulty_index[chosen], minlength=len(difficulty_names)).tolist()
         difficulties = Counter(dict(zip(difficulty_names, counts, strict=True)))

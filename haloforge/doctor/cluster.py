@@ -103,7 +103,9 @@ def check_authentication(
     name = "ray token"
     token = find_token(environment, home)
     if token.problem:
-        return fault(name, token.problem, f"{_TOKEN_ADVICE}\nray get-auth-token --generate")
+        advice = "To use an existing token, name its file:\nexport RAY_AUTH_TOKEN_PATH=FILE\n"
+        advice += "Or leave that variable unset, and create a token:\nray get-auth-token --generate"
+        return fault(name, token.problem, advice)
     if token.mode not in ("token", "not set"):
         found = f"RAY_AUTH_MODE={token.mode}: without a token, anyone who reaches Ray can run code"
         return warning(name, found, "unset RAY_AUTH_MODE")
@@ -134,7 +136,8 @@ def check_private(environment: Mapping[str, str] = os.environ) -> Finding:
     try:
         socket.create_server(("127.0.0.1", 0)).close()
     except OSError as error:
-        return fault(name, f"{version}; no port can be opened on 127.0.0.1: {error.strerror}")
+        found = f"Ray cannot start, because no port can be opened on 127.0.0.1: {error.strerror}"
+        return fault(name, found, "Check that the loopback interface is up:\nip address show lo")
     return ok(name, f"{version}; no cluster is configured, so runs start their own Ray in {folder}")
 
 
@@ -185,7 +188,9 @@ def check_cluster(
         # A line about the token explains the failure better than the last line does.
         about_token = [line for line in errors if "token" in line or "Token" in line]
         reason = (about_token[0] if about_token else errors[-1]).strip()
-        return fault(name, f"{shown}: Ray exited while connecting: {reason}", _TOKEN_ADVICE)
+        advice = "One possible cause is a missing or wrong token. With the cluster's token in FILE:"
+        found = f"{shown}: Ray exited while connecting: {reason}"
+        return fault(name, found, f"{advice}\n{_TOKEN_ADVICE}")
     return _joined(shown, json.loads(lines[-1]), compare)
 
 

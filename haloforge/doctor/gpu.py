@@ -64,7 +64,8 @@ def gpu_checks(driver: Driver | None, settings: Settings, here: bool) -> dict[st
         checks["gpu torch"] = partial(check_torch, driver)
         checks["gpu memory"] = partial(check_gpu_memory, driver.gpus)
         if installed(ENGINES["gpu"]):
-            checks["gpu imports"] = partial(check_imports, GPU_STACK)
+            advice = f"To reinstall the pinned packages, run in haloforge's checkout:\n{GPU_STACK}"
+            checks["gpu imports"] = partial(check_imports, advice)
         checks["python headers"] = check_headers
         if here:
             checks["gpu plan"] = partial(check_plan, driver.gpus, settings)
@@ -142,13 +143,16 @@ def check_torch(driver: Driver) -> Finding:
         process = subprocess.run(command, capture_output=True, text=True, timeout=_TIMEOUT_S)
         result = json.loads((process.stdout.strip().splitlines() or [""])[-1])
     except subprocess.TimeoutExpired:
-        return fault(name, f"{torch} gave no answer in {_TIMEOUT_S:.0f} s", "nvidia-smi")
+        found = f"{torch} did not finish a small test on the GPUs in {_TIMEOUT_S:.0f} s"
+        advice = "Check that the driver responds and that no other process keeps the GPUs busy:"
+        return fault(name, found, f"{advice}\nnvidia-smi")
     except ValueError:
         lines = process.stderr.strip().splitlines() or [f"exit code {process.returncode}"]
         return fault(name, f"{torch} does not start: {lines[-1]}", GPU_STACK)
     if "error" in result:
         test = f"{sys.executable} -c {shlex.quote('import torch; torch.ones(1).cuda()')}"
-        return fault(name, f"{torch} cannot compute on the GPUs: {result['error']}", test)
+        advice = f"Look for other processes or GPU errors in `nvidia-smi`, then test again:\n{test}"
+        return fault(name, f"{torch} cannot compute on the GPUs: {result['error']}", advice)
     gpus = plural(result["gpus"], "GPU")
     return ok(name, f"{torch}, CUDA {cuda} and NCCL {result['nccl']} compute on {gpus}")
 
@@ -194,6 +198,7 @@ def check_plan(gpus: tuple[Gpu, ...], settings: Settings, folder: Path = Path())
     model = planned.memory.shape.name
     if planned.misfits:
         flags = " ".join(f"--set plan.{key}={value:.4g}" for key, value in hardware.items())
-        return warning(name, f"{model}: {planned.misfits[0]}", f"halo-forge plan {flags}")
+        advice = "To see the full estimate for this machine, add your --config and settings to:"
+        return warning(name, f"{model}: {planned.misfits[0]}", f"{advice}\nhalo-forge plan {flags}")
     disk_needed_gb = max(sum(items.values()) for items in planned.disks) / GB
     return ok(name, f"{model} fits, and needs {disk_needed_gb:.0f} GB of disk space")

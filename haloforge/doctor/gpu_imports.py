@@ -79,13 +79,15 @@ def check_imports(advice: str) -> Finding:
         done = subprocess.run(command, capture_output=True, text=True, timeout=_TIMEOUT_S)
         errors = json.loads((done.stdout.strip().splitlines() or [""])[-1])
     except subprocess.TimeoutExpired:
-        return fault(name, f"the imports did not finish in {_TIMEOUT_S:.0f} s")
+        found = f"importing vLLM and the trainer did not finish in {_TIMEOUT_S:.0f} s"
+        return fault(name, found, "The disk may be slow or the machine busy; repeat the command.")
     except ValueError:
         lines = done.stderr.strip().splitlines() or [f"exit code {done.returncode}"]
         return fault(name, f"the imports crashed: {lines[-1]}", advice)
     for part, modules in MODULES.items():
         if failed := next((each for each in modules if each in errors), None):
-            return fault(name, f"{part}: {failed} cannot be imported: {errors[failed]}", advice)
+            found = f"a package that GPU runs need is missing or broken: {errors[failed]}"
+            return fault(name, f"{found} (while importing {failed} for the {part} check)", advice)
     return ok(name, f"everything that these parts need can be imported: {', '.join(MODULES)}")
 
 

@@ -137,9 +137,10 @@ def check_sandbox(settings: VerifySettings, system: str | None = None) -> Findin
         ]
     finally:
         sandbox.close()
-    found = f"{sandbox.tier}, which blocked all test attacks"
     if problems:
-        return fault(name, f"{found}, but {'; '.join(problems)}")
+        advice = "If the toolchain also fails outside the sandbox, reinstall it."
+        return fault(name, f"{sandbox.tier}: {'; '.join(problems)}", advice)
+    found = f"{sandbox.tier}, which blocked all test attacks"
     if sandbox.tier == LANDLOCK:  # Landlock alone is weaker, and a caught warning says why.
         reason = next((str(each.message) for each in caught if LANDLOCK in str(each.message)), "")
         return warning(name, f"{found}: {reason}", _sandbox_advice())

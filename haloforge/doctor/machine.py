@@ -63,7 +63,8 @@ def check_cpu(root: Path = ROOT) -> Finding:
     facts.append("bfloat16" if bf16 else "no bfloat16 instructions, so it computes in float32")
     found = ", ".join(facts)
     if min(affinity, limit or affinity) < 2:
-        return warning("cpu", f"{found}; engines, trainers and verifiers must share one core")
+        slow = "runs will be slow, because engines, trainers and verifiers must share one core"
+        return warning("cpu", f"{slow} ({found})", "Allow at least 2 cores if you can.")
     return ok("cpu", found)
 
 
@@ -128,8 +129,9 @@ def check_disk(name: str, path: Path, for_ray: bool = False) -> Finding:
     used = 1 - disk.f_bavail / disk.f_blocks if disk.f_blocks else 0.0
     found = f"{path}: {free / GB:.1f} GB free"
     if not folder.is_dir() or not os.access(folder, os.W_OK | os.X_OK):
-        advice = "Work in a writable folder, or set HALOFORGE_CACHE or RAY_TMPDIR to one."
-        return fault(name, f"{found}; {folder} cannot be written to", advice)
+        variable = {"disk cache": "HALOFORGE_CACHE", "disk ray": "RAY_TMPDIR"}.get(name)
+        advice = f"Set {variable} to a writable folder." if variable else "Work in another folder."
+        return fault(name, f"{folder} cannot be written to", advice)
     if disk.f_files and not disk.f_favail:
         return fault(name, f"{found}, but no file can be added (no inodes left)", f"df -i {folder}")
     advice = f"du -xh --max-depth=2 {folder} | sort -h | tail"

@@ -77,7 +77,9 @@ def check_model(name: str) -> Finding:
     try:
         check_name(name)
     except InputError as error:
-        return fault("model", str(error), "halo-forge plan --model OWNER/NAME")
+        return fault(
+            "model", str(error), "Correct the name, for example with --set model=OWNER/NAME"
+        )
     folder = Path(name).expanduser()
     if is_pinned(name):
         hub_id = PINNED_MODELS[name][0]

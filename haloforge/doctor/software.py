@@ -50,7 +50,9 @@ def check_haloforge() -> Finding:
     if commit := source_commit():
         found += f", commit {commit}"
     if installed("haloforge") is None:
-        found += ", not installed: vLLM cannot find haloforge's plugins, so engines are slower"
+        found += (
+            "; pip has not installed it, so vLLM cannot find its plugins and engines are slower"
+        )
         return warning("haloforge", found, "pip install --no-deps --editable .")
     return ok("haloforge", found)
 

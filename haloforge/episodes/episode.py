@@ -10,6 +10,8 @@ import json
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
+from pathlib import Path
+from traceback import extract_tb
 from typing import Any
 
 from haloforge.episodes.environment import Environment, EpisodeSandbox
@@ -151,5 +153,16 @@ class Episode:
             self.end_reason = EndReason.WORKSPACE_FULL
         except Exception as error:  # A custom environment may raise any exception.
             self.close()
-            reason = f"{type(error).__name__}: {first_line(error)}"
+            reason = f"{type(error).__name__}: {first_line(error)}{_place_in_users_code(error)}"
             raise BrokenEnvironmentError(f"the environment failed: {reason}") from error
+
+
+def _place_in_users_code(error: Exception) -> str:
+    """Names the first frame of the traceback that is outside haloforge, which is usually a method
+    of a custom environment. Returns an empty string if there is no such frame."""
+    package = Path(__file__).parents[1]
+    for frame in extract_tb(error.__traceback__):
+        file = Path(frame.filename)
+        if not file.is_relative_to(package):
+            return f" (in {frame.name}() at {file.name}, line {frame.lineno})"
+    return ""

@@ -126,7 +126,10 @@ class NativeCalls(ToolProtocol):
             # This validates the tools, and converts them to OpenAI's format for functions.
             self._tools = tools_in([tools_of(declared, are_called=True)]) or []
         except (TypeError, ValueError) as error:
-            raise InputError(f"{place}: attribute 'tools': {error}") from None
+            raise InputError(
+                f"{place}: attribute 'tools': {error}; list OpenAI-style function schemas, such as "
+                "[{'name': 'guess', 'parameters': {...}}]"
+            ) from None
         if not self._tools:
             raise InputError(f"{place} declares no tools; expected a list in its attribute 'tools'")
         functions = (tool["function"] for tool in self._tools)

@@ -113,7 +113,7 @@ class GgufFile:
                 if not all(names[name]):
                     raise UnsupportedError(f"the unknown tensor {name}")
         if not names:
-            raise UnsupportedError("no safetensors files")
+            raise UnsupportedError("a weight format other than safetensors")
         return names
 
     def _in_rope_order(self, name: str, tensor: torch.Tensor) -> torch.Tensor:

@@ -84,5 +84,8 @@ def _run(name: str, command: Sequence[str], stdin: str = "") -> str:
         if "Traceback (most" in done.stderr:
             errors = errors[-1:]
         reason = errors[0] if errors else lines[-1]
-        raise ResourceError(f"{name} failed: {reason.strip():.300}")
+        # llama-quantize reports a failed write only as a C++ stream error.
+        advice = "; it could not write its output, so check the free disk space"
+        suffix = advice if name == QUANTIZE and "iostream error" in reason else ""
+        raise ResourceError(f"{name} failed: {reason.strip():.300}{suffix}")
     return done.stdout

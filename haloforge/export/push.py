@@ -145,7 +145,8 @@ def push(upload: Upload, repository: str, public: bool) -> str:
         files = [CommitOperationAdd(name, content) for name, content in upload.items()]
         api.create_commit(address.repo_id, files, commit_message="Upload with haloforge")
     except HFValidationError as error:
-        raise InputError(f"--repo {repository}: {first_line(error)}") from None
+        reason = first_line(error).removesuffix(" Use `repo_type` argument if needed.")
+        raise InputError(f"--repo {repository}: {reason}") from None
     except HfHubHTTPError as error:
         status = error.response.status_code
         if status in (401, 403):
@@ -160,5 +161,8 @@ def push(upload: Upload, repository: str, public: bool) -> str:
     except (HTTPError, OfflineModeIsEnabled) as error:
         raise InfraError(f"the hub cannot be reached ({first_line(error)}); try again") from None
     except ValueError as error:  # huggingface_hub raises this if the hub rejects the model card.
-        raise InputError(f"{repository}: {' '.join(str(error).split()):.400}") from None
+        raise InputError(
+            f"{repository}: the hub rejects your local model card "
+            f"({' '.join(str(error).split()):.400}); correct or remove that field in the card"
+        ) from None
     return str(address)

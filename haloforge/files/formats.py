@@ -163,8 +163,9 @@ def _multiline_rows(location: str, source: io.TextIOWrapper) -> Rows:
     if rest_without_spaces != closing:
         line = num_dropped_lines + buffer.count("\n", 0, position) + 1
         expected = repr(closing) if closing else "a JSON object"
+        found = repr(rest[:40]) if rest else "the end of the file"
         raise InputError(
-            f"{location}, line {line}: not valid JSON: expected {expected}, found {rest[:40]!r}"
+            f"{location}, line {line}: not valid JSON: expected {expected}, found {found}"
         )
 
 

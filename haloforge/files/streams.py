@@ -308,4 +308,7 @@ def _rows(location: str, form: Format) -> Rows:
         try:
             yield from form.rows(location, handle if form.seeking else io.BufferedReader(handle))
         except LZMAError as error:
-            raise InputError(f"{location}: cannot be read ({error})") from None
+            raise InputError(
+                f"{location}: cannot be read, because it is damaged or is not an xz file "
+                f"({error}); download or compress it again"
+            ) from None

@@ -86,7 +86,10 @@ def sheet_rows(location: str, handle: Any) -> Rows:
         book = load_workbook(_checked_workbook(location, handle))
         sheets = [book.get_sheet_by_name(name) for name in book.sheet_names]
     except (CalamineError, zipfile.BadZipFile, zlib.error, NotImplementedError) as error:
-        raise InputError(f"{location}: cannot be read ({error})") from None
+        raise InputError(
+            f"{location}: cannot be read as an Excel workbook ({error}); save it again as an "
+            "unencrypted .xlsx file, or as CSV"
+        ) from None
     sheets = [sheet for sheet in sheets if sheet.height]
     if len(sheets) > 1:
         names = ", ".join(repr(sheet.name) for sheet in sheets)

@@ -115,9 +115,10 @@ class LanguageFile(BaseModel):
             if not (self.flags or self.check):
                 raise ValueError("a file with 'extends' must also set 'flags' or 'check'")
             return self
-        for name in ("name", "fence", "source", "run"):
+        examples = {"name": "Perl", "fence": "perl", "source": "main.pl", "run": "[perl, main.pl]"}
+        for name, example in examples.items():
             if not set_fields.get(name):
-                raise ValueError(f"field '{name}' is missing")
+                raise ValueError(f"field '{name}' is missing; add it, as in `{name}: {example}`")
         if self.flags:
             raise ValueError(
                 "field 'flags' works only together with 'extends'; for a new language, put the "

@@ -23,3 +23,11 @@ def parse_expression(source: str) -> ast.expr:
     indentation."""
     with PARSER_LOCK:
         return ast.parse(source.lstrip(" \t"), mode="eval").body
+
+
+def describe_parse_error(error: BaseException) -> str:
+    """Returns why parsing failed, such as "invalid syntax in line 3 of that code". Python's own
+    text would name the file `<unknown>`."""
+    if isinstance(error, SyntaxError) and error.lineno:
+        return f"{error.msg} in line {error.lineno} of that code"
+    return str(error) or "nested too deeply"

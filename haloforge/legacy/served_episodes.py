@@ -139,8 +139,8 @@ class ServedEpisodes:
                 raise cause_of(error, "an episode")
         if not completed:
             raise InfraError(
-                "all verifier workers have died, so no episode can run; repeat the command to "
-                "resume"
+                "all verifier workers have died, so no episode can run; Ray's logs say why they "
+                "died"
             )
         running_verifiers = [index_of_future[future] for future in completed]
         return min(running_verifiers, key=lambda verifier: self._running_episodes[verifier])

@@ -29,8 +29,7 @@ def causal_config(values: Mapping[str, Any], source: str) -> Any:
     if type(config) not in MODEL_FOR_CAUSAL_LM_MAPPING:
         raise InputError(
             f"{source}: transformers {__version__} has no causal language model of the type "
-            f"'{kind}'; use a text-only version of this model, or a model family that "
-            "docs/models.md lists"
+            f"'{kind}'; use a decoder-only text model from a family that docs/models.md lists"
         )
     return config
 

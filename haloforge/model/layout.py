@@ -50,7 +50,10 @@ def shapes_in(path: Path) -> dict[str, list[int]]:
         with safe_open(path, "np") as file:
             return {name: file.get_slice(name).get_shape() for name in file.offset_keys()}
     except SafetensorError as error:
-        raise InputError(f"{path}: cannot be read ({first_line(error)})") from None
+        raise InputError(
+            f"{path}: cannot be read ({first_line(error)}); the file is probably truncated or "
+            "damaged, so download, copy or create it again"
+        ) from None
 
 
 def adapted_layers(adapter: Path) -> tuple[list[str], list[str]]:

@@ -87,7 +87,10 @@ class PolicyCheck(Row):
             )
         reproduced = f"{self.fraction:.1%} of the trained update is reproduced"
         if self.status == "no_effect":
-            return f"only {reproduced}"
+            return (
+                f"only {self.fraction:.1%} of the change that training made to the "
+                "log-probabilities remains after loading"
+            )
         if self.fraction is not None and self.fraction < _FULL_FRACTION:
             return f"only {reproduced}; compute in float32 to avoid losing the rest to rounding"
         return reproduced

@@ -67,7 +67,9 @@ class LiveReport:
             # and if the run's folder has disappeared, the run reports that itself.
             if error and not (self._failed or killed or is_gone(self._run)):
                 self._failed = True
-                self._warn(f"{self._run / REPORT} could not be written: {error}")
+                self._warn(
+                    f"{self._run / REPORT} could not be written: {error}; training is not affected"
+                )
 
     def _write(self, is_final: bool) -> str | None:
         """Writes a report in a subprocess. Returns an error message if that failed, or else
@@ -101,7 +103,8 @@ class LiveReport:
                 self._child = None
         if child.returncode:
             lines = stderr.strip().splitlines()
-            return lines[-1] if lines else f"its process exited with code {child.returncode}"
+            ending = f"the process that writes it exited with code {child.returncode}"
+            return lines[-1] if lines else ending
         if (self._run / REPORT).exists():
             # If the run is kept in object storage, the report is copied there.
             upload_if_remote(self._run / REPORT)

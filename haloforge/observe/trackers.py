@@ -172,7 +172,10 @@ class Trackers:
                 write(self._path, state + "\n")
             except OSError as error:
                 if not self._failed:
-                    self._warn(f"{self._path} cannot be written: {error.strerror or error}")
+                    self._warn(
+                        f"{self._path} cannot be written: {error.strerror or error}; the trackers "
+                        "keep logging, but a resumed run may log some values twice"
+                    )
                 self._failed = True
 
 

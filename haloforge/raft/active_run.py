@@ -119,9 +119,8 @@ class ActiveRun:
                 )
             raise HaloforgeError(
                 f"raft: none of the {self._last} cycles had samples that were good enough to train "
-                "on, so no adapter was trained; raise raft.cycles to keep trying. To use a "
-                "stronger model or a higher raft.samples_per_prompt, start again with a new "
-                "--output"
+                "on, so no adapter was trained; start again in a new --output with a stronger "
+                "model or a higher raft.samples_per_prompt, or raise raft.cycles to sample more"
             )
         return self._policies.of(self._last)
 

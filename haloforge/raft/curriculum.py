@@ -106,8 +106,9 @@ def plan(
     if not chosen and not schedule_of(settings).may_skip:
         raise HaloforgeError(
             f"raft cycle {cycle}: the curriculum leaves no problem to sample ({easy} skipped as "
-            f"too easy, {hard} as too hard); use other problems, widen raft.curriculum_bounds or "
-            "lower raft.curriculum_rest. Then start again with a new --output"
+            f"too easy, {hard} as too hard); start again in a new --output with other problems, "
+            "wider raft.curriculum_bounds, or a lower raft.curriculum_rest (the number of cycles "
+            "for which a problem is skipped)"
         )
     return CyclePlan(chosen, measured, len(problems) - measured, easy, hard)
 
@@ -284,4 +285,7 @@ def _read(path: Path) -> Iterator[PassRate]:
         try:
             yield _PASS_RATE.validate_python(row)
         except ValidationError as error:
-            raise InputError(f"{path}, line {number}: {first_fault(error)}") from None
+            raise InputError(
+                f"{path}, line {number}: {first_fault(error)}; this record of a problem's pass "
+                "rate is damaged, so delete the line"
+            ) from None

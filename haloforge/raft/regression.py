@@ -154,7 +154,8 @@ def has_fallen(before: Sequence[float], after: Sequence[float], comparison: int)
 
 def advice(settings: Settings) -> str:
     """Returns a sentence that names the settings to change in a run that is getting worse."""
-    changes = f"raft.learning_rate={raft_training(settings).learning_rate / 2:g}"
+    halved = raft_training(settings).learning_rate / 2
+    changes = f"half the learning rate (raft.learning_rate={halved:g})"
     if raft_sampling(settings).temperature > 1:
         changes += " and raft.temperature=1"
     return f"Start a new run with {changes}."

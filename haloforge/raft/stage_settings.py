@@ -36,11 +36,16 @@ def raft_sampling(settings: Settings) -> Sampling:
                 "train on code that the model did not write itself; change the objective, or turn "
                 "verify.compiler_fixes off"
             )
-        if rollout.top_p < 1 or rollout.top_k or not rollout.temperature:
+        is_needed = {
+            "raft.temperature above 0": not rollout.temperature,
+            "rollout.top_p=1": rollout.top_p < 1,
+            "rollout.top_k=0": rollout.top_k,
+        }
+        changes = " and ".join(change for change, needed in is_needed.items() if needed)
+        if changes:
             raise InputError(
-                f"raft.objective={objective} needs unfiltered sampling; set a temperature above "
-                "0, rollout.top_p=1 and rollout.top_k=0 instead of temperature "
-                f"{rollout.temperature:g}, top_p {rollout.top_p:g} and top_k {rollout.top_k}"
+                f"raft.objective={objective} needs samples from the model's full distribution; "
+                f"set {changes}"
             )
         rollout = rollout.model_copy(update={"logprobs": True})
     # Short cycles (`raft.problems_per_cycle`) and multi-turn episodes keep the sampled tokens and

@@ -135,9 +135,9 @@ class Teacher:
         self._read(job.folder)
         if missing.out_of_budget:
             self._session.report.warn(
-                f"{job.title}: warning: the teacher has used its total budget of tokens "
-                "(generate.max_tokens), so it gets no more requests; raise that setting to allow "
-                "more"
+                f"{job.title}: warning: the teacher has used up generate.max_tokens, the token "
+                "budget for all of its requests together, so the run continues without new "
+                "completions from it; raise that setting to allow more"
             )
         elif missing.num_samples:
             self._session.report.warn(

@@ -109,8 +109,8 @@ def problem_in(row: Mapping[str, Any]) -> Problem:
     problem = problem_of(fields, entry_point)
     if entry_point and Task(problem).judge.has_stdio_tests and "judge" not in fields:
         warn_once(
-            "a row has an 'entry_point', but its tests are read as standard input and output; if "
-            "they call that function, rename the column to 'fn_name'"
+            "a row names a function in 'entry_point', but its tests are read as standard input and "
+            "output; if the tests should call the function, rename 'entry_point' to 'fn_name'"
         )
     if not problem.has_tests and "judge" not in fields:
         if column := unread_tests_column(filled):

@@ -65,8 +65,8 @@ def _judge_batch(
     for each in judged:
         if each.verdict.outcome is Outcome.PROBLEM_ERROR:  # The problem's tests are broken.
             warn_once(
-                "some completions get no reward, because their tests cannot be run; "
-                "`halo-forge data validate` lists these problems"
+                "some completions get a reward of None, because their problems' tests are broken "
+                "or cannot be run; `halo-forge data validate` lists these problems"
             )
     return judged
 

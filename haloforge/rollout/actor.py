@@ -137,8 +137,8 @@ class EngineActor:
                 completion = await complete(engine, prompt, sampling, stop_ids, on_first_token)
             if self._loaded_digest != policy.digest:
                 raise InfraError(
-                    "the model's weights were swapped in the middle of a completion, so the "
-                    "completion is discarded; repeat the command to sample it again"
+                    "internal error: an engine's weights were swapped in the middle of a "
+                    "completion, which haloforge should prevent; repeat the command to resume"
                 )
             self._num_finished += 1
         finally:

@@ -49,7 +49,10 @@ def read_budget(text: str) -> tuple[float, float]:
     which is infinite. Raises InputError if the text is not a budget."""
     found = _BUDGET.fullmatch(text.strip().replace(",", ""))
     if found is None or float(found[1]) == 0:
-        raise InputError(f"'{text}' is not a budget such as '2M tokens' or '30 min'")
+        raise InputError(
+            f"raft.budget: expected a number above 0 and a unit, such as '2M tokens' or '30 min', "
+            f"but found '{text}'"
+        )
     number, multiplier, time_unit = found.groups()
     if time_unit:
         return inf, float(number) * _SECONDS_PER_UNIT[time_unit.lower()]

@@ -321,6 +321,9 @@ def call(references: list[Any], failure: str, timeout_s: float | None = None) ->
             f"{failure}: its process died ({first_line(error)}); Ray's logs say why"
         ) from error
     except GetTimeoutError as error:
-        raise EngineLostError(f"{failure} within {timeout_s:.0f} s") from error
+        raise EngineLostError(
+            f"{failure} within {timeout_s:.0f} s; see Ray's logs for the cause, or raise "
+            "rollout.start_timeout_s"
+        ) from error
     except RayError as error:
         raise InfraError(f"{failure}: {type(error).__name__}") from error

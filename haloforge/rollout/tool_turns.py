@@ -43,8 +43,8 @@ class ToolTurns:
         parser = tool_parser_for(self._tokenizer)
         if parser is None:
             raise InputError(
-                f"{_SETTING}: vLLM has no parser for the tool calls of this model's chat "
-                "template; set rollout.tool_protocol=code_blocks, or use a server that parses them"
+                f"{_SETTING}: vLLM has no parser for the tool calls that this model writes; set "
+                "rollout.tool_protocol=code_blocks, or use another model"
             )
         self.parser = parser
         # If the template ends a prompt with a tag such as `<think>`, this is that tag.

@@ -322,13 +322,14 @@ def _start_llm(spec: EngineSpec, kwargs: dict[str, Any], on_cpu: bool) -> tuple[
         if on_cpu and is_unsupported_model_error(reason):
             raise ResourceError(not_on_cpu(reason, _ADVICE_TO_USE_TRANSFORMERS)) from error
         if "memory" in reason.lower():
-            reason += (
-                "; adjust rollout.kv_cache_gb, rollout.max_model_len or rollout.max_num_seqs, "
-                "which decide how much memory vLLM needs"
+            # vLLM's own advice is cut off, because it names vLLM's arguments instead of settings.
+            reason = reason.partition(" Try increasing ")[0].rstrip(".") + (
+                "; lower rollout.max_model_len or rollout.max_num_seqs, or set "
+                "rollout.kv_cache_gb to a cache size that fits"
             )
         raise ResourceError(
-            f"vLLM could not load {spec.base.path.name}: {reason} (its log is in the run's Ray "
-            "logs)"
+            f"vLLM could not load {spec.base.path.name}: {reason} (vLLM's output is in the run's "
+            "Ray logs)"
         ) from error
     return llm, arguments.dtype
 

@@ -400,8 +400,9 @@ class Nodes:
             now = time.monotonic()
             if now - start > limit_s:
                 raise ResourceError(
-                    f"{no_room_error}; nodes for {what} did not join within {limit_s:g} s "
-                    "(ray.wait_s); check the nodes with `ray status`, or raise that limit"
+                    f"nodes for {what} did not join within {limit_s:g} s (ray.wait_s); check them "
+                    "with `ray status`, or raise ray.wait_s. As the cluster is now, "
+                    f"{no_room_error}"
                 )
             if now >= next_report:
                 next_report = now + _REPORT_S

@@ -107,4 +107,7 @@ def other_sql_prompts(policy: Policy, problems: Sequence[Problem], settings: Sql
     )
     if not options:
         return ""
-    return f"the model was trained with other SQL prompts; to use the same prompts, add {options}"
+    return (
+        "this run's prompts show the database in a different format than the model was trained "
+        f"on; to use the same format, add {options}"
+    )

@@ -30,6 +30,5 @@ def require_nodes(nodes: Sequence[str], title: str) -> None:
     moves its workers to other nodes. `title` names the stage in the message."""
     if nodes and {*nodes} - {node["NodeID"] for node in alive_nodes()}:
         raise InfraError(
-            f"{title}: a GPU node was lost; if the run does not continue on other nodes, replace "
-            "the node and repeat the command to resume"
+            f"{title}: a GPU node was lost; replace the node, and repeat the command to resume"
         )

@@ -273,9 +273,9 @@ class Session(BaseSession):
             if not (trainers and trainers.is_offloaded and pool.engines):
                 raise
             self.report.warn(
-                f"engines: warning: {error}; the GPUs may have run out of memory. The run "
-                "continues, but more slowly, because the trainers now exit after each cycle to "
-                "free their memory"
+                "engines: warning: loading the policy failed, and is retried with the trainers' "
+                "GPU memory freed. The trainers now exit after each cycle, which slows the run. "
+                f"The error was: {error}"
             )
             trainers.persists = False
             trainers.stop()

@@ -178,10 +178,13 @@ class BaseSandbox:
                 )
             return sandbox
         failures.setdefault(BUBBLEWRAP, _MISSING)
+        if failures[BUBBLEWRAP] == failures.get(LANDLOCK):  # Installing bubblewrap would not help.
+            raise ResourceError(f"no sandbox works here: {failures[BUBBLEWRAP]}")
         reasons = "; ".join(f"{tier}: {failure}" for tier, failure in failures.items())
         raise ResourceError(
-            f"no sandbox works here ({reasons}): {INSTALL}, and allow user namespaces; or set "
-            "verify.unsafe_no_sandbox=true to run model-written code without isolation"
+            f"no sandbox works here ({reasons}): {INSTALL}, and allow user namespaces "
+            "(`halo-forge doctor` shows how); or set verify.unsafe_no_sandbox=true to run "
+            "model-written code without isolation"
         )
 
     @property
@@ -393,10 +396,7 @@ class BaseSandbox:
                 mounts[HEADERS] = str(self._headers)
             command += in_bubblewrap(self._bubblewrap, mounts, self.places)
         elif self.guards.landlock and not landlock_version():
-            raise InfraError(
-                "the kernel has no Landlock, which this sandbox needs; install bubblewrap, or use "
-                "Linux 5.13 or later"
-            )
+            raise InfraError("the kernel has no Landlock, a feature of Linux 5.13 and later")
         else:
             boxes_folder = self._create_boxes_folder()
         # The interpreter's command may have the form `env NAME=value python`.

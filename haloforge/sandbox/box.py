@@ -374,7 +374,10 @@ class Box:
         if self._exceeded is not None:
             return status
         if not status:
-            reason = self._status.strip().decode() or "it was killed"
+            reason = (
+                self._status.strip().decode()
+                or "it was killed from outside, possibly by the kernel's OOM killer"
+            )
             raise InfraError(
                 f"the sandbox failed: {reason}; the model's code is not at fault, so check the "
                 "machine with `halo-forge doctor`"

@@ -185,7 +185,10 @@ def _run(sandbox: _Sandbox, limits: BoxLimits, code: str, *arguments: str, stdin
         result = box.wait()
     if not result.clean:
         lines = result.stderr.decode(errors="replace").strip().splitlines()
-        raise InfraError(f"{_DID_NOT_RUN}: {lines[-1] if lines else result}")
+        raise InfraError(
+            "the sandbox's Python (verify.python, or else the system's python3) failed a "
+            f"self-test with {lines[-1] if lines else result}"
+        )
     return result.stdout.decode()
 
 

@@ -268,8 +268,8 @@ def seccomp_filter(
     machine = machine or platform.machine()
     if machine not in AUDIT_ARCH:
         raise ResourceError(
-            f"the sandbox supports only x86_64 and aarch64 CPUs, not {machine}; judge on a machine "
-            "that has one of these"
+            f"the sandbox supports only x86_64 and aarch64 CPUs, not {machine}; use a machine "
+            "with a supported CPU"
         )
     column = 0 if machine == "x86_64" else 1  # This selects from each pair of call numbers.
     has_namespaces = landlock is None

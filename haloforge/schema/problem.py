@@ -15,7 +15,7 @@ from haloforge.languages import PROGRAM_LANGUAGES
 from haloforge.languages.calls import harness_for
 from haloforge.languages.calls.signature import parse_signature
 from haloforge.languages.calls.values import Call
-from haloforge.languages.python_parser import parse_module
+from haloforge.languages.python_parser import describe_parse_error, parse_module
 from haloforge.system.safe_paths import is_inside as is_inside
 
 Message = dict[str, str]
@@ -349,9 +349,10 @@ class Problem(Row):
                     "'expected_rows' cannot be combined with a reference query; give only one"
                 )
             if self.sql_benchmark or self.comparison != "whitespace":
+                name = "sql_benchmark" if self.sql_benchmark else "comparison"
                 raise ValueError(
-                    "a row with 'expected_rows' cannot have 'sql_benchmark' or 'comparison'; "
-                    "remove that field, or replace 'expected_rows' with a query in 'reference'"
+                    f"'{name}' cannot be combined with 'expected_rows'; remove '{name}', "
+                    "or replace 'expected_rows' with a query in 'reference'"
                 )
             row_lengths = {len(row) for row in self.expected_rows or ()}
             if len(row_lengths) > 1:
@@ -363,8 +364,8 @@ class Problem(Row):
         if self.judge != "calls":
             if self.signature:
                 raise ValueError(
-                    f"'signature' works only if 'judge' is 'calls', but it is '{self.judge}'; "
-                    "remove the field, or change 'judge'"
+                    f"'signature' is not used if 'judge' is '{self.judge}'; remove it, or set "
+                    "'judge' to 'calls' if 'tests' lists the function's arguments and results"
                 )
             return self
         if not (self.signature and self.tests):
@@ -388,8 +389,9 @@ class Problem(Row):
             raise ValueError("give exactly one of 'prompt', 'messages' and 'prefix'")
         if self.prefix is not None and not self.prefix.endswith(self.answer_start or ""):
             raise ValueError(
-                "'prefix' does not end with the text in 'answer_start'; correct one of them, or "
-                "remove 'answer_start'"
+                "'prefix' does not end with the text in 'answer_start'; set 'answer_start' to the "
+                "last part of 'prefix' that belongs to the completion, or remove it to use the "
+                "whole prefix"
             )
         if "" in self.stop:
             raise ValueError("'stop' must not contain an empty string")
@@ -496,5 +498,5 @@ def _parse_field(name: str, source: str) -> ast.Module:
     try:
         return parse_module(source)
     except UNPARSED as error:
-        reason = str(error) or "nested too deeply"
-        raise SyntaxValueError(f"'{name}' does not parse: {reason}") from None
+        reason = describe_parse_error(error)
+        raise SyntaxValueError(f"'{name}' does not parse as Python: {reason}") from None

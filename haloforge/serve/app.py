@@ -251,7 +251,8 @@ def llm_config(
     if not (serving.tool_parser or tool_parser):
         warnings.warn(
             f"{name}: no known parser reads this model's tool calls, so clients may get them as "
-            "plain text; if clients use tools, set serve.tool_parser",
+            "plain text; if clients use tools, set serve.tool_parser to the name of one of vLLM's "
+            "tool call parsers, such as llama3_json",
             stacklevel=1,
         )
     if reasoning_parser:

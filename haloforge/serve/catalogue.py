@@ -176,8 +176,8 @@ class Catalogue:
             return self.find(model_id).policy
         except InputError:
             raise InputError(
-                f"the adapter of '{model_id}' was deleted or replaced on disk after the server "
-                "had listed it; choose a model that /v1/models lists"
+                "a request failed because its adapter was deleted or replaced on disk (internal id "
+                f"'{model_id}'); the server finds the current adapters without a restart"
             ) from None
 
     def _resolve_all_bases(self) -> dict[str, Policy]:
@@ -201,7 +201,8 @@ class Catalogue:
             if bases[name].digest != base.digest:
                 raise InputError(
                     f"the base model of '{served.name}' has the same name as another base model "
-                    f"('{name}'), but other weights; serve '{served.name}' in a separate server"
+                    f"('{name}') in this server, but is a different revision or checkpoint; serve "
+                    f"'{served.name}' in a separate server"
                 )
         names = [served.name for served in models]
         for name in names:

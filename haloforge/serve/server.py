@@ -208,8 +208,8 @@ class AdapterLoader:
         # An engine can apply an adapter only to the layers that it was started for.
         if missing := await asyncio.to_thread(layers_outside, policy, layers):
             raise RefusedError(
-                f"'{lora_model_id}' has LoRA weights for {', '.join(missing)}, which no adapter "
-                "had when the server started; restart the server to enable them"
+                f"the requested adapter has LoRA weights for {', '.join(missing)}, but the server "
+                "was started without LoRA for these modules; restart the server to enable them"
             )
         try:
             # vLLM needs the adapter's layers named as they are in the base model's weight files.

@@ -148,9 +148,11 @@ def check_lengths(session: Session, policy: Policy, inputs: Inputs) -> list[str]
             session.report.say(f"sft: {advice}")
         truncated = int((examples.length >= limit).sum())
         if dropped or truncated:
+            counts = {"truncates": truncated, "leaves out": dropped}
+            effects = " and ".join(f"{verb} {count:,}" for verb, count in counts.items() if count)
             warnings.append(
-                f"{description}, train.max_length={limit} truncates {truncated:,}, and leaves "
-                f"out {dropped:,} whose prompt is too long"
+                f"train.max_length={limit} {effects} {description}; raise that limit to keep "
+                "them whole"
             )
     return warnings
 

@@ -242,12 +242,15 @@ class Solver:
                 yield client
                 return
         # This point is reached only if NoReplyError was suppressed above.
-        why = client.counts.why
-        advice = "check the server, and run the command again"
         if client.counts.capped:
-            why = "generate.max_tokens is used up"
-            advice = "raise that token budget"
-        raise InfraError(f"{server.backend.url}: a request got no reply ({why}); {advice}")
+            raise InfraError(
+                f"the agent stopped because generate.max_tokens={server.settings.max_tokens}, the "
+                "token budget for all requests together, is used up; raise that setting"
+            )
+        raise InfraError(
+            f"{server.backend.url}: a request got no reply ({client.counts.why}); check the "
+            "server, and run the command again"
+        )
 
     def _attempt(self, verifier: Verifier, setup: EpisodeSetup, model: ChatModel) -> Attempt:
         """Runs one episode, reports its changes, and tests them if there is a test command."""
@@ -271,8 +274,9 @@ class Solver:
         assert isinstance(episode.environment, ShellEnvironment)
         if left_out := episode.environment.workspace.left_out:
             self.session.report.warn(
-                f"warning: the diff leaves out {', '.join(left_out)}, because binary or large "
-                "files, links, new dot files and build folders are never included"
+                f"warning: the diff leaves out {', '.join(left_out)}, because it cannot hold "
+                "binary or large files, links, new dot files or build folders; the model's "
+                "changes to these paths are discarded, and --test runs without them"
             )
         if not (changes and self.test_command):
             return Attempt(diff, changes)

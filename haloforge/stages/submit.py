@@ -177,7 +177,7 @@ def check_output(path: str | Path | None, flag: str) -> None:
         )
     if isinstance(path, Path) and _MANGLED_URI.match(str(path)):
         raise InputError(
-            f"{flag} {path}: this command cannot write to a URL such as s3://; give an absolute "
+            f"{flag}: this command cannot write to a URL such as s3://; give an absolute "
             "path that all nodes share"
         )
     if "://" not in str(path) and not Path(path).is_absolute():

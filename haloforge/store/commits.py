@@ -101,7 +101,10 @@ def read_commit(path: Path, known: Commit | None = None) -> Commit:
         values = json.loads(path.read_text("utf-8"))
         shard = str(values["shard"])
         if "/" in shard:
-            raise ValueError(f"its field 'shard' must be a plain file name, not '{shard}'")
+            raise ValueError(
+                "it is corrupt or was edited, since 'shard' must be a plain file name; restore it "
+                "from a backup, or start the run again with --fresh"
+            )
         replaces = tuple(map(str, values.get("replaces") or ()))
         seconds = float(values.get("seconds", 0.0))
         return Commit(path, shard, int(values["rows"]), seconds, replaces, stamp)

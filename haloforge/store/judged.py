@@ -51,7 +51,8 @@ def read_joined(shard: Path, columns: Sequence[str], coded: Collection[str] = ()
         raise InfraError(
             f"{shard}: has {samples.num_rows} samples, but {verdicts_of(shard)} has "
             f"{table.num_rows} verdicts; expected one verdict for each sample, so one of the "
-            "files is corrupt or was replaced; restore the original file"
+            "files is corrupt or was replaced; restore both from a backup, or start the run again "
+            "with --fresh"
         )
     for name in sample_columns:
         table = table.append_column(name, samples[name])

@@ -50,8 +50,8 @@ def claim(folder: Path, marks: Collection[str], fresh: bool = False) -> None:
         if foreign:
             more = f" and {len(foreign) - 1} more" if len(foreign) > 1 else ""
             raise InputError(
-                f"{folder} holds '{foreign[0]}'{more}, and is not an output folder of this "
-                "command; use another --output, or archive the folder with --fresh"
+                f"the folder '{folder}' already holds '{foreign[0]}'{more}, and is not from an "
+                "earlier run of this command; use another --output, or archive it with --fresh"
             )
     hold(folder)
 
@@ -67,8 +67,8 @@ def archive(folder: Path) -> str:
     protected = Path.cwd().resolve(), Path.home().resolve()
     if not folder.is_symlink() and any(each.is_relative_to(resolved) for each in protected):
         raise InputError(
-            f"{folder}: cannot be archived, because it is or contains your working or home "
-            "directory; use another folder"
+            f"the output folder '{folder}' cannot be archived for a fresh start, because it is or "
+            "contains your working or home directory; use another folder"
         )
     check_idle(folder)
     # If the folder is the local copy of a run in object storage, the run is archived there.

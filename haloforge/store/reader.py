@@ -103,8 +103,8 @@ def check_names(file: pq.ParquetFile, names: Sequence[str]) -> None:
     if wrong := [name for name in names if in_file.count(name) != 1]:
         name = wrong[0]
         raise ValueError(
-            f"the file is corrupt or was replaced: it has {in_file.count(name)} columns called "
-            f"'{name}' instead of one"
+            f"the file is corrupt or was replaced: it has {in_file.count(name) or 'no'} columns "
+            f"called '{name}'; restore the original file"
         )
 
 

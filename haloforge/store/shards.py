@@ -213,8 +213,8 @@ def in_order(judged: Iterable[Judged]) -> Iterator[Judged]:
             next_index += 1
     if early:
         raise InfraError(
-            f"some samples have not been judged yet (the first has index {next_index}); repeat "
-            "the command to judge them"
+            "the output cannot be written, because some samples have no saved verdict (the first "
+            f"has index {next_index}); repeat the command to resume and judge them"
         )
 
 

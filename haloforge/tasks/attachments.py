@@ -213,9 +213,8 @@ def _as_rows(value: Any) -> list[list[Any]] | None:
         value = unpacked(value)
         if not isinstance(value, list):
             raise InputError(
-                f"field 'expected_rows': expected a list, found {value!r:.40}; write valid JSON, "
-                "or if the result is a single string that starts with '[', put it in a list, as "
-                'in ["[abc"]'
+                f"field 'expected_rows': the text {value!r:.40} starts like a list, but is not "
+                "valid JSON; correct it, or wrap it in a list if it is meant as a single string"
             )
     rows = value if isinstance(value, list | tuple) else [value]
     return [_as_cells(row) for row in rows]

@@ -166,10 +166,7 @@ def after_reply(tokenizer: "PreTrainedTokenizerBase", turns: list[Message]) -> s
     text = continued.split(SENTINEL, len(probe))[-1]  # This is what follows the probe's reply.
     probe_parts = render(tokenizer, probe, generation_prompt=False).split(SENTINEL)
     if len(probe_parts) <= len(probe):  # Each turn's SENTINEL must have caused a split.
-        raise ValueError(
-            "the chat template drops the text of a turn, so a conversation cannot be continued "
-            "after a reply; use a model with another chat template"
-        )
+        raise ValueError("the chat template omits the content of a user or assistant message")
     *_, after_question, after_last_reply = probe_parts
     # gpt-oss ends a reply with <|return|>. Once another turn follows, its template writes the token
     # that ends a question instead. Put back the token that the model really wrote.

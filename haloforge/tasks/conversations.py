@@ -255,8 +255,8 @@ def _pair_fields(
             options = _map_options(question_column, answer_column, column_by_field)
             raise InputError(
                 f"{place}: the row has an unexpected field '{name}' besides '{question_column}' "
-                f"and '{answer_column}'; to ignore that field, convert the file with `halo-forge "
-                f"data prepare {options}`"
+                f"and '{answer_column}', so it is unclear what to train on; remove that field, or "
+                f"choose the columns to use with `halo-forge data prepare {options}`"
             )
     return fields
 

@@ -44,7 +44,7 @@ def conversation(row: dict[str, Any], place: str) -> list[Message]:
         turns = turns[:-1]
     if not turns:
         raise NoAnswerError(
-            f"{place}: it has no assistant turn, so there is no answer; add one, or remove the row"
+            f"{place}: it has no assistant turn to train on; add one, or remove the row"
         )
     if not any(turn["role"] == "user" for turn in turns):
         raise InputError(

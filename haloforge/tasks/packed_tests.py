@@ -38,7 +38,8 @@ def unpack_tests(text: str) -> Any:
     if not compressed:  # The decoder skips all characters that are not base 64.
         raise ValueError(_UNREADABLE)
     if not decompressor.eof:
-        raise ValueError("the compressed tests are incomplete, or larger than the limit of 1 GiB")
+        fault = "incomplete" if len(content) < _MAX_BYTES else "larger than 1 GiB when unpacked"
+        raise ValueError(f"the compressed tests are {fault}")
     if content.startswith((b"[", b"{")):  # The JSON was compressed without pickling it.
         return json.loads(content)
     texts = []
@@ -58,6 +59,6 @@ def unpack_tests(text: str) -> Any:
         return dict(zip(texts[::2], texts[1::2], strict=True))
     if is_dict or len(texts) != 1:
         raise ValueError(
-            f"the packed tests are corrupt: they hold {len(texts)} strings instead of one"
+            f"the compressed tests unpack to {len(texts)} strings instead of one JSON text"
         )
     return json.loads(texts[0])

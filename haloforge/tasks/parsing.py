@@ -56,8 +56,8 @@ def parse_native_problem(row: dict[str, Any], place: str) -> Problem:
     # A column that seems to hold tests must not be dropped silently.
     if is_sft_without_tests and (column := next(filter(may_hold_tests, filled_columns), None)):
         raise InputError(
-            f"{place}: field '{column}' may hold the tests; rename it to 'tests' so that they are "
-            "read, or remove it"
+            f"{place}: field '{column}' is not read, although it may hold the tests; rename it to "
+            "'tests', or remove it"
         )
     return parse_problem(_without_answer(row, place) if answered else row, place)
 
@@ -142,7 +142,10 @@ def judge_advice(row: dict[str, Any]) -> str:
     is_read_as_python = row.get("test_code") and judge.has_python_tests
     if language == "python" or not is_read_as_python:
         return ""
-    return f'; the tests were read as Python, so add "judge": "program" if they are {language}'
+    return (
+        f"; the row's language is {language}, but the tests were read as Python, so add "
+        f'"judge": "program" to run them as {language}'
+    )
 
 
 def _with_types(row: dict[str, Any], place: str) -> dict[str, Any]:

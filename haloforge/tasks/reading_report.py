@@ -36,7 +36,8 @@ class Notes:
         phrases = []
         for reason, count in self._counts.most_common(_MAX_LISTED):
             prefix = "first in " if count > 1 else ""
-            phrases.append(f"{count} because {reason} ({prefix}{self._first_places[reason]})")
+            rows = f"{count} rows, each" if count > 1 else "1 row"
+            phrases.append(f"{rows} because {reason} ({prefix}{self._first_places[reason]})")
         reasons = "; ".join(phrases)
         if not kept:
             raise InputError(f"{self._source}: no row can be used: {reasons}")

@@ -19,7 +19,7 @@ from functools import lru_cache, partial
 from importlib import import_module
 from typing import Any
 
-from haloforge.languages.python_parser import parse_module
+from haloforge.languages.python_parser import describe_parse_error, parse_module
 from haloforge.schema import UNPARSED
 from haloforge.tasks import format_5
 from haloforge.tasks.name_usage import Usage, passes_only_none
@@ -94,7 +94,8 @@ def asserts_of(test_code: str) -> list[str]:
     try:
         tree = parse_module(test_code)
     except UNPARSED as error:
-        raise ValueError(f"its tests do not parse: {error}") from None
+        reason = describe_parse_error(error)
+        raise ValueError(f"its tests do not parse as Python: {reason}") from None
     functions = [node.body for node in tree.body if isinstance(node, ast.FunctionDef)]
     bodies = [tree.body, *functions]
     asserts = [node for body in bodies for node in body if isinstance(node, ast.Assert)]

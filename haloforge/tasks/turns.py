@@ -198,7 +198,7 @@ def _convert_turn(turn: dict[str, Any]) -> Message:
     is_call_turn = role_name(turn) in CALLING
     contents = [turn[field] for field in CONTENT_FIELDS if field in turn]
     if not (contents or calls or is_call_turn) and role != TOOL:
-        raise ValueError("'content' is missing")
+        raise ValueError("expected the text under the key 'content' or 'value'")
     value = next((each for each in contents if each is not None), "")
     content = _data_text(value) if is_call_turn or role == TOOL else text_of(value)
     if is_call_turn and not calls:

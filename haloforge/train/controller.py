@@ -56,8 +56,8 @@ class NoRestartCallback(ControllerCallback):
     def on_controller_start_worker_group(self, **_: Any) -> None:
         if self._has_ended():
             raise InfraError(
-                "no training workers are started, because the command that asked for them has "
-                "stopped"
+                "the run has already ended, so no more training workers will be started; this "
+                "message is part of the shutdown, not its cause"
             )
 
     def _has_ended(self) -> bool:

@@ -145,9 +145,10 @@ def check_adamw(path: str, given: Mapping[str, Any]) -> None:
     values = {"adam_beta1": betas[0], "adam_beta2": betas[1], "adam_epsilon": options.get("eps")}
     for name, value in values.items():
         if value is not None and name in given and _differ(given[name], value):
+            key = {"adam_beta1": "betas[0]", "adam_beta2": "betas[1]"}.get(name, "eps")
             raise InputError(
-                f"optimizer.params in {path} gives train.{name} the value {value}, but the "
-                f"settings give it {given[name]}; set each value in only one place"
+                f"{path}: 'optimizer.params.{key}' is {value}, but train.{name} is "
+                f"{given[name]}; set the value in only one place"
             )
 
 

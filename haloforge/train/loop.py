@@ -235,7 +235,8 @@ class _Worker:
             if self._restore(checkpoint) is None:
                 raise InfraError(
                     f"the checkpoint of step {best}, which had the lowest validation loss, is "
-                    "corrupt or missing; repeat the command to train again"
+                    "corrupt or missing; repeat the command, which resumes from an earlier "
+                    "checkpoint, or starts over if none is usable"
                 )
         self._send_files(best or position.step)
         return True

@@ -303,7 +303,9 @@ def _custom_objective(source: ClassSource, place: str) -> type[Objective]:
     """Loads a custom objective's class. The result is cached, because settings are read often."""
     found = source.load(place, pickle_by_value=True)
     if not issubclass(found, Objective):
-        raise InputError(f"{place}: expected a class that extends Objective")
+        raise InputError(
+            f"{place}: expected a class that extends Objective (from haloforge.train.objectives)"
+        )
     return found
 
 

@@ -448,4 +448,9 @@ def _unwrapped(error: Exception) -> Exception:
         return ResourceError(_OUT_OF_MEMORY_MESSAGE)
     if isinstance(error, RayTaskError):  # The text of a RayTaskError is a whole traceback.
         error = error.cause
+    if isinstance(error, RayActorError):
+        return InfraError(
+            f"training failed: one of Ray Train's actors was lost ({type(error).__name__}); "
+            "repeat the command to resume from the last checkpoint"
+        )
     return InfraError(f"training failed: {type(error).__name__}: {first_line(error)}")

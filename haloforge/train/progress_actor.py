@@ -199,6 +199,5 @@ def sending_folder(progress: Any) -> Iterator[Path]:
                     with path.open("rb") as file:
                         send_file(progress, path.name, file)
     except (OSError, SafetensorError) as error:
-        raise ResourceError(
-            f"{target or gettempdir()}: {first_line(error)}; {_NOT_SAVED}"
-        ) from None
+        place = target or f"{gettempdir()} (the TMPDIR of a training worker on another node)"
+        raise ResourceError(f"{place}: {first_line(error)}; {_NOT_SAVED}") from None

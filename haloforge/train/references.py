@@ -103,9 +103,8 @@ def _require_close(mean: float, std: float) -> dict[str, float]:
         raise InfraError(
             "the trainer and vLLM disagree on the probabilities of the sampled tokens (their "
             f"ratio has a mean of {mean:.3f} and a standard deviation of {std:.3f}; expected "
-            "about 1 and 0). Nothing was trained, because the engines must have used other "
-            "weights or sampling settings. To find the cause, run `halo-forge doctor --run` with "
-            "this run's settings"
+            "about 1 and 0), so nothing was trained; vLLM probably used other weights or sampling "
+            "settings, so run `halo-forge doctor --run` with this run's settings"
         )
     return {"mean": mean, "std": std}
 

@@ -75,7 +75,10 @@ def _load_entry_point(name: str, error_prefix: str) -> type:
     try:
         verifier_class = installed()[name].load()
     except Exception as error:  # The user's code may raise any exception.
-        raise InputError(f"{error_prefix}: {type(error).__name__}: {first_line(error)}") from error
+        raise InputError(
+            f"{error_prefix}: its package's entry point cannot be loaded "
+            f"({type(error).__name__}: {first_line(error)}); fix or reinstall the package"
+        ) from error
     if not isinstance(verifier_class, type):
         raise InputError(
             f"{error_prefix}: the entry point in its package's metadata must name a class, such "
@@ -162,4 +165,6 @@ def _read(path: Path, name: str) -> bytes:
     try:
         return path.read_bytes()
     except OSError as error:
-        raise InputError(f"verifier {name}: {path}: {error.strerror}") from None
+        raise InputError(
+            f"verifier {name}: cannot read {path} on this machine: {error.strerror}"
+        ) from None

@@ -155,6 +155,7 @@ class LoadedVerifier:
 
     def __init__(self, source: VerifierSource) -> None:
         self.name = source.name
+        self._label = source.label
         self._verifier: OwnVerifier
         if source.argv:
             self._verifier = CommandVerifier(source)
@@ -174,16 +175,20 @@ class LoadedVerifier:
             raise
         except Exception as error:  # The verifier is at fault here, not the program.
             raise InfraError(
-                f"verifier {self.name}: its method `judge` raised {type(error).__name__}: {error}"
+                f"verifier {self._label}: its method `judge` raised {type(error).__name__}: {error}"
             ) from error
         if not isinstance(judgement, Judgement) or judgement.outcome not in set(Outcome):
             reason = f"judge() returned {judgement!r}, not a Judgement"
-            raise InfraError(f"verifier {self.name}: {reason}")
+            raise InfraError(
+                f"verifier {self._label}: {reason}; import Judgement and Outcome from "
+                "haloforge.verify.custom_verifier, and return a value such as "
+                "Judgement(Outcome.PASSED)"
+            )
         outcome = Outcome(judgement.outcome)
         reward = judgement.reward
         if reward is not None and not (isinstance(reward, Real) and abs(reward) <= MAX_REWARD):
             reason = f"expected a reward between -{MAX_REWARD:g} and {MAX_REWARD:g}, not {reward!r}"
-            raise InfraError(f"verifier {self.name}: {reason}")
+            raise InfraError(f"verifier {self._label}: {reason}")
         return replace(
             judgement,
             outcome=outcome,

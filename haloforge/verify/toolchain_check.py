@@ -74,8 +74,8 @@ def require_working_toolchain(
         if key not in _passed_checks and not (cache and cache.get(key)):
             fault = " ".join(_example_failure(toolchain, code, expected, sandbox, settings).split())
             if fault:
-                is_marker_check = expected == _END_MARKER
-                advice = "; set 'after_tests' in its language file" if is_marker_check else ""
+                remedy = "; set 'after_tests' in its language file to a statement that prints TOKEN"
+                advice = remedy if expected == _END_MARKER else ""
                 raise ResourceError(f"{version} does not work in the sandbox: {fault:.500}{advice}")
             if cache:
                 # The cache stores only judgements, so a success is recorded as a passed one.
@@ -131,10 +131,11 @@ def _run_failure(
         return ""
     printed = (result.stderr + result.stdout).decode(errors="replace")
     if result.clean:
-        ending = f"did not print {expected}"
+        wanted = "the marker that ends the tests" if expected == _END_MARKER else expected
+        ending = f"did not print {wanted}"
     else:
         ending = describe_ending(replace(result, stderr=b""))
-    return f"its example program {ending}: {printed}"
+    return f"its example program {ending}: {printed}".removesuffix(": ")
 
 
 def _runs_outside(toolchain: Toolchain, sandbox: Sandbox) -> bool:

@@ -234,4 +234,6 @@ def with_current_table(index: Index, use: Callable[[Table], _T]) -> _T:
             return use(index.table(refresh))
         except GoneError as error:
             last_error = str(error)
-    raise InputError(f"{last_error}: a sample file disappeared while it was read; try again")
+    raise InputError(
+        f"{last_error}, probably because the run has just merged it into a larger file; try again"
+    )

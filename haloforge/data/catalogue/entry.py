@@ -53,7 +53,9 @@ class Origin(BaseModel, extra="forbid", frozen=True):
                 "give exactly one of 'hub', 'path' and 'bundled', to say where the data comes from"
             )
         if self.hub is None and (self.config or self.revision):
-            raise ValueError("'config' and 'revision' apply only together with 'hub'")
+            raise ValueError(
+                "only a data set from 'hub' can have 'config' or 'revision'; remove these keys"
+            )
         return self
 
     def __str__(self) -> str:
@@ -112,6 +114,12 @@ class Entry(BaseModel, extra="forbid", frozen=True):
         try:
             adapter.options.model_validate(self.options)
         except ValidationError as error:
+            extra = sorted(self.options.keys() - adapter.options.model_fields.keys())
+            if extra:
+                raise ValueError(
+                    f"field 'options': adapter '{self.adapter}' has no option '{extra[0]}'; "
+                    f"known: {', '.join(adapter.options.model_fields) or 'none'}"
+                ) from None
             raise ValueError(f"field 'options', {first_fault(error)}") from None
         known_fields = {
             name for shape in adapter.shapes for name in shape.required | shape.optional
@@ -128,7 +136,7 @@ class Entry(BaseModel, extra="forbid", frozen=True):
         )
         if self.fields and lacking:
             raise ValueError(
-                f"field 'fields': the row format '{self.adapter}' needs to know which column holds "
+                f"field 'fields': adapter '{self.adapter}' needs to know which column holds "
                 f"'{lacking[0]}'; add `{lacking[0]}: COLUMN`"
             )
         return self

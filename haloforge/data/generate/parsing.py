@@ -114,7 +114,9 @@ def _read(answer: Answer, slot: Slot, topic: Topic, model: str) -> Problem:
 
 def _section_text(section: Any, name: str) -> str:
     if not isinstance(section, str):
-        raise _RejectionError("incomplete", f"its section '{name}' is not text")
+        raise _RejectionError(
+            "incomplete", f"it is a JSON object whose field '{name}' is not a string"
+        )
     return section
 
 
@@ -231,7 +233,8 @@ def _stdio_tests(section: Any, min_tests: int) -> list[dict[str, str]]:
             )
     if len(outputs) < min_tests:
         raise _RejectionError(
-            "few_tests", f"it has {len(outputs)} different tests; expected {min_tests}"
+            "few_tests",
+            f"it needs at least {min_tests} tests with distinct inputs, but has {len(outputs)}",
         )
     return [{"stdin": stdin, "stdout": stdout} for stdin, stdout in outputs.items()]
 

@@ -97,7 +97,10 @@ class Topic(BaseModel, extra="forbid", frozen=True):
         # that the solution leaves open.
         if JUDGES[self.judge].appends_tests and not LANGUAGES[self.language].test_form:
             known = ", ".join(name for name, each in LANGUAGES.items() if each.test_form)
-            raise ValueError(f"field 'judge': 'program' works only with the languages {known}")
+            raise ValueError(
+                f"field 'judge': 'program' works only with the languages {known}; for "
+                f"{self.language}, use 'stdio', which tests a program by its input and output"
+            )
         return self
 
     @property
@@ -115,7 +118,14 @@ class Topic(BaseModel, extra="forbid", frozen=True):
         try:
             return Topic.model_validate(fields)
         except ValidationError as error:
-            raise InputError(f"topic {self.name}, 'with_crates': {first_fault(error)}") from None
+            why = first_fault(error)
+            extra = sorted(fields.keys() - Topic.model_fields.keys())
+            if extra:
+                why = f"unknown field '{extra[0]}'; known: {', '.join(Topic.model_fields)}"
+            raise InputError(
+                f"the YAML file of topic '{self.name}' has an invalid override under "
+                f"'with_crates': {why}"
+            ) from None
 
     def required_in(self, category: str) -> list[Rule]:
         return [*self.required, *self.categories[category].required]

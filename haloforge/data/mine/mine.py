@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from haloforge.config import Settings
+from haloforge.console.names import plural
 from haloforge.console.progress import Report
 from haloforge.data.mine.commit_miner import CommitMiner
 from haloforge.data.mine.ecosystems import (
@@ -313,11 +314,11 @@ def _no_problem_error(mining: Mining, miner: Miner, reasons: Counter[Reason]) ->
     why = ", ".join(f"{reason}: {reasons[reason]}" for reason in Reason if reasons[reason])
     empty = f"it has no {mining.ecosystem.title} code that parses, outside of tests and examples"
     explanations = miner.losses.explanations(reason for reason, _ in reasons.most_common())
-    remedies = (f"{reason}: {text}" for reason, text in explanations.items())
+    remedies = (f"for '{reason}', {text}" for reason, text in explanations.items())
     remedy = next(remedies, f"mining needs {miner.unit}s that the project's tests check")
     return InputError(
-        f"{mining.location}: none of {reasons.total()} {miner.unit}s gives a problem "
-        f"({why or empty}); {remedy}"
+        f"{mining.location}: no training problem could be made from "
+        f"{plural(reasons.total(), miner.unit)} ({why or empty}); {remedy}"
     )
 
 
@@ -350,7 +351,8 @@ def _check_python(verify: VerifySettings) -> None:
         version = ".".join(map(str, places.python_version()))
         raise InputError(
             "mining needs Python 3.9 or later, but the project's environment has Python "
-            f"{version}; prepare the environment with `--set verify.python=PATH`"
+            f"{version}; to choose a newer one, run `halo-forge env prepare` with "
+            "`--set verify.python=PATH`"
         )
 
 

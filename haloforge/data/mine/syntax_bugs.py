@@ -190,10 +190,11 @@ class BugMiner(Miner):
         )
         full_key = _command_key(self._suites.only(None))
         if full_key in jobs and isinstance(error := self._seconds_or_error[full_key], str):
+            failure = error.removeprefix(AT_FAULT).removeprefix("reference fails its tests: ")
             self._mining.workers.report.warn(
-                "warning: the project's test command already fails without any change, so "
-                "functions that need the whole test suite are left out; the failure was: "
-                f"{error.removeprefix(AT_FAULT)}"
+                "warning: the unchanged project fails its test command, so functions whose tests "
+                "cannot be run and passed separately are left out; to keep them, fix this "
+                f"failure: {failure}"
             )
 
     def _passes(self, problem: Problem) -> bool:

@@ -91,8 +91,11 @@ def port(
         )
         left_out = {reason: len(ids) for reason, ids in result.left_out.items()}
         if not num_rows:
-            reasons = "; ".join(f"{count} because {why}" for why, count in left_out.items())
-            raise InputError(f"{source}: no problem can be ported: {reasons}")
+            reasons = "; ".join(
+                f"{count} left out, {'each ' if count > 1 else ''}because {why}"
+                for why, count in left_out.items()
+            )
+            raise InputError(f"{source}: none of its problems can be ported: {reasons}")
         filters = {_RULE: languages, "prompt": prompt} | ({"part": "test"} if is_test_data else {})
         counts = {"read": len(problems), "rows": num_rows, "left_out": left_out}
         write_sidecar(path, **origin, **counts, filters=filters, seed=settings.seed)

@@ -104,7 +104,11 @@ def find_weak(
         weakness.mutants += len(results)
         weakness.mutants_passed += num_passed
         if num_passed:
-            summary = f"{num_passed} of {len(results)} mutants pass, such as {example.description}"
+            summary = (
+                f"its tests accept {num_passed} of {len(results)} small changes to the reference "
+                f"solution, such as {example.description} of that solution; if this change is a "
+                "bug, add a test that catches it"
+            )
             found.warn(Kind.MUTANTS, row, f"problem {example.problem_id}: {summary}")
         at_least_half_pass = 2 * num_passed >= len(results)
         if num_passed > 1 and at_least_half_pass:

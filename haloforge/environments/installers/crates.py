@@ -110,8 +110,9 @@ class Crates:
                 if not (folder / _CHECKSUMS).is_file():
                     raise InputError(
                         f"{self.manifest}: {package['name']} comes from {package['source']}, but "
-                        "the other crates come from a vendor folder; vendor either all crates or "
-                        "none"
+                        "the other crates come from a vendor folder, and haloforge cannot mix the "
+                        "two; run `cargo vendor`, and put the settings that it prints in "
+                        ".cargo/config.toml"
                     )
                 shutil.copytree(
                     folder, target / "vendor" / f"{package['name']}-{package['version']}"

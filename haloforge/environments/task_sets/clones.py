@@ -19,7 +19,10 @@ def clone(repository: Repository, folder: Path) -> None:
     """Clones a repository from GitHub into `folder`, which appears only once the clone is complete.
     Raises InputError if cloning fails."""
     if not _OWNER_AND_NAME.fullmatch(str(repository)):
-        raise InputError(f"field 'repo': expected OWNER/NAME, not '{repository}'")
+        raise InputError(
+            f"field 'repo': expected OWNER/NAME, not '{repository}'; first correct it in the "
+            "file of tasks"
+        )
     # The block holds a lock against other processes, and `partial` is a temporary path beside
     # `folder`.
     with creating_cache_entry(folder) as partial:
@@ -74,5 +77,10 @@ def _git(folder: Path, *words: str) -> str:
         ) from None
     if done.returncode:
         reason = os.fsdecode(done.stderr).strip().partition("\n")[0]
+        if "could not read Username" in reason:
+            reason = (
+                "the repository is private or does not exist; first correct field 'repo', or "
+                "store your GitHub login in a Git credential helper"
+            )
         raise InputError(f"git {words[0]} failed: {reason}")
     return os.fsdecode(done.stdout).strip()

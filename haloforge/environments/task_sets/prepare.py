@@ -108,8 +108,9 @@ def prepare_tasks(
             for build, fault in pool.map(builder.fault_of, builds):
                 if fault:
                     report.warn(
-                        f"warning: {build.name}: this environment could not be built, so the "
-                        f"tasks that need it may be left out: {fault}"
+                        f"warning: {build.name}: this environment could not be built, so its "
+                        "tasks are left out unless a build at their own commit succeeds: "
+                        f"{fault}"
                     )
                 stage.advance()
         # A task that was ready is checked again if its environment has just been rebuilt.

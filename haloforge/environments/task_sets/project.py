@@ -72,9 +72,8 @@ class RecipeProject(PythonProject):
         # If not even pip, setuptools and wheel could be installed, the package index is at fault.
         if {*_ALWAYS_IN_CONDA} <= {*self.left_out}:
             raise InputError(
-                "the package index cannot be reached, or it does not list upload dates, which are "
-                "needed to choose each task's package versions; check the network and the index "
-                "that uv uses"
+                "uv could not install even pip; check that its package index is reachable and "
+                "lists upload dates, as pypi.org does"
             )
         if not (self._installs.isolates_build and (folder / "pyproject.toml").exists()):
             # Build without isolation, as pip used to do for a project that has only a setup.py.

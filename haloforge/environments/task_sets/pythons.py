@@ -48,8 +48,7 @@ def provide_python(version: str, log: IO[str]) -> str:
     ResourceError if none has the version."""
     if not version.replace(".", "").isdecimal() or _version_tuple(version) < OLDEST_PYTHON:
         raise ResourceError(
-            f"the task needs Python {version}, but the oldest supported version is 3.6; leave this "
-            "task out"
+            f"Python {version} is needed, but haloforge supports only 3.6 and later"
         )
     # The Python that sandboxes use by default needs no installation.
     if Places().python_version() == _version_tuple(version):

@@ -88,13 +88,15 @@ def recipe_for(row: Row) -> Recipe:
     read."""
     repository = Repository.of(row)
     if config := install_config(row):
+        fields = "'install_config'"
         try:
             recipe = _from_spec(config, "the row", as_of=None)
+            fields = "'requirements' or 'environment'"
             frozen = (*_frozen(text(row, "requirements"), text(row, "environment")),)
         except (TypeError, ValueError, yaml.YAMLError) as error:
             raise InputError(
-                f"{row.place}: cannot read what to install for this task; check its fields "
-                f"'install_config', 'requirements' and 'environment': {error}"
+                f"{row.place}: field {fields} does not parse ({' '.join(str(error).split())}); "
+                "correct it, or remove the row"
             ) from None
         if frozen:  # The row has the output of `pip freeze`, which fixes every library's version.
             return Recipe(

@@ -54,7 +54,8 @@ class Call(NamedTuple):
             *values, result = map(json.loads, [*lines, expected])
         except (ValueError, RecursionError):
             raise ValueError(
-                "expected JSON for the result and for each argument, with one argument per line"
+                "expected JSON in the input and output strings, with \\n between arguments, such "
+                'as the input "[1, 2]\\n3" and the output "6"'
             ) from None
         return cls.of(values, result, signature)
 
@@ -103,6 +104,8 @@ def typed(value: Any, type_: Type) -> Any:
             return tuple(map(typed, value, parts))
         case "dict", dict():
             return {_typed_key(key, parts[0]): typed(item, parts[1]) for key, item in value.items()}
+    if isinstance(value, str) and type_.kind != "str":
+        raise ValueError(f"expected {type_}, found the string {value!r:.40}")
     limits = {"int": " of 64 bits", "float": " that is finite", "str": " of valid Unicode"}
     raise ValueError(f"expected {type_}{limits.get(type_.kind, '')}, found {value!r:.40}")
 

@@ -30,8 +30,8 @@ def use_cpu_sampler() -> None:
 
     if not hasattr(topk_topp_sampler, "compiled_random_sample"):
         raise ImportError(
-            "haloforge's CPU sampler does not support this version of vLLM; `halo-forge setup` "
-            "installs the tested version"
+            "haloforge's plugin for sampling on CPUs does not support the installed version of "
+            "vLLM; run `halo-forge setup` to install the tested version"
         )
     topk_topp_sampler.compiled_random_sample = draw
     # vLLM would compile its version of this function at the first request for log-probabilities,

@@ -100,9 +100,8 @@ class EpisodeScheduler(ABC):
                 if all_have_failed and failures == min(MAX_FAILURES, num_left):
                     reason = result.verdict["diagnostics"]
                     raise InfraError(
-                        f"{title}: every episode so far has failed: {reason}; fix that error, "
-                        "which may be in the class that rollout.environment names, and repeat the "
-                        "command"
+                        f"{title}: every episode so far has failed ({reason}); fix that error, and "
+                        "repeat the command. If you set rollout.environment, check that class first"
                     )
                 yield
 
@@ -151,8 +150,9 @@ class EngineEpisodes:
             template = Template.of(self._tokenizer)
         except ValueError as error:
             raise InputError(
-                f"rollout.max_turns is above 1, but the chat template of {policy.name} does not "
-                f"allow a second turn; set rollout.max_turns=1, or use another model ({error})"
+                f"rollout.max_turns is above 1, but haloforge cannot render a second turn with the "
+                f"chat template of {policy.name} ({error}); set rollout.max_turns=1, or use "
+                "another model"
             ) from None
         # With native tool calls, the engines must parse calls in the model's own format. One engine
         # is asked now, so that a missing parser is reported before any episode begins.

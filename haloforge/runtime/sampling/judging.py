@@ -85,7 +85,8 @@ def in_passes(
         if empty_passes == _MAX_EMPTY_PASSES:
             raise InfraError(
                 f"{title} stopped: {num_left} samples still need to be generated or verified, and "
-                f"{_MAX_EMPTY_PASSES} retries in a row made no progress; {_HOW_TO_RESUME}"
+                f"{_MAX_EMPTY_PASSES} retries in a row made no progress; look in Ray's logs for "
+                f"workers or nodes that died, then {_HOW_TO_RESUME}"
             )
 
 

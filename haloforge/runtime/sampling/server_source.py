@@ -202,8 +202,8 @@ class ServerSource(SampleSource):
         if urlsplit(self.server.backend.url).hostname == "api.anthropic.com":
             self.session.report.warn(
                 f"{pending.job.title}: warning: Anthropic's OpenAI-compatible API does not cache "
-                "prompts, so you pay for the whole conversation again on every turn; use "
-                "generate.max_tokens to limit the total number of tokens"
+                "prompts, so you pay for the whole conversation again on every turn; to cap the "
+                "cost, set generate.max_tokens, the token budget for all requests together"
             )
         # Episodes run in the verifiers. The relay sends their requests through this process's
         # client, so that the API key and the log stay here.

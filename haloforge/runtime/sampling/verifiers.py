@@ -191,7 +191,8 @@ class RayVerifiers(VerifierProvider):
             pool.stop()
             if isinstance(error, NoVerifierError):
                 raise ProcessDiedError(
-                    f"{title} stopped: no verifier is left running; repeat the command to resume"
+                    f"{title} stopped: no verifier is left running, probably because a node was "
+                    "lost; check the nodes with `ray status`, and repeat the command to resume"
                 ) from None
             if isinstance(error, RayError):
                 raise cause_of(error, title) from error

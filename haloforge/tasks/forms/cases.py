@@ -193,8 +193,8 @@ def _typed_call(case: Case, signature: Signature) -> Call:
     them."""
     if case.function is None:
         raise ValueError(
-            "the row has a 'signature', so its tests must call that function, but one uses "
-            "standard input"
+            "'type' or 'testtype' marks this test as using standard input, but a row with a "
+            "'signature' allows only function calls; remove the test or the 'signature'"
         )
     if isinstance(case.input, str) and isinstance(case.output, str):
         return Call.parse(case.input, case.output, signature)
@@ -290,7 +290,8 @@ def stdio_tests(cases: list[Case]) -> Tests:
     its input or output is not text."""
     if any(case.function is not None for case in cases):
         raise ValueError(
-            "only tests that use standard input are supported here, but these call a function"
+            "these tests call a function, but this field supports only tests that use standard "
+            "input; remove the row"
         )
     return [
         {"stdin": _text("" if case.input is None else case.input), "stdout": _text(case.output)}
@@ -389,7 +390,10 @@ def _text(value: Any) -> str:
     number."""
     lines = value if isinstance(value, list) else [value]
     if not all(isinstance(line, str | int | float) for line in lines):
-        raise ValueError(f"expected a program's input or output as text, found {value!r:.40}")
+        raise ValueError(
+            f"expected a program's input or output as text, found {value!r:.40}; if the tests call "
+            "a function, name it in 'fn_name' and give each input as a list of arguments"
+        )
     return "\n".join(map(str, lines))
 
 
@@ -421,5 +425,6 @@ def _json(text: str) -> Any:
         return json.loads(text)
     except ValueError:
         raise ValueError(
-            f"expected arguments as JSON, one on each line, found {text!r:.40}"
+            "expected arguments as JSON values without names, separated by newlines (such as "
+            f'"[2, 7]\\n9"), found {text!r:.40}'
         ) from None

@@ -160,10 +160,10 @@ def problem_fields(row: Row) -> Row:
     has_tests = bool(fields.keys() & {"tests", "test_code", *COLUMNS, *VERL_REWARD_COLUMNS})
     if not has_tests and {"input", "output"} <= row.keys():
         raise InputError(
-            f"{row.place}: the fields 'input' and 'output' are ambiguous. If they are a test, "
-            "rename them to 'inputs' and 'outputs'. If 'output' is the answer to train on, "
-            "convert the file with `halo-forge data prepare --map prompt=COLUMN --map input=input "
-            "--map answer=output`"
+            f"{row.place}: the fields 'input' and 'output' are ambiguous; if they are a test, "
+            "rename them to 'inputs' and 'outputs'; if 'output' is the answer to train on, run "
+            "`halo-forge data prepare` with `--map answer=output --map prompt=QUESTION_COLUMN`, "
+            "and add `--map input=input` to append 'input' to the question"
         )
     # An unknown column is an error if it resembles a field's name, or seems to hold the only tests.
     refuse_misspelt(unknown, Problem.model_fields.keys() - AMBIGUOUS_COLUMNS, row.place)

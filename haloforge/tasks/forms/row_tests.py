@@ -178,8 +178,8 @@ def require_tests_read(row: Mapping[str, Any], place: str) -> None:
 
 def unread_tests_error(column: str, place: str) -> InputError:
     return InputError(
-        f"{place}: field '{column}' may hold the tests; rename it to 'tests', or give "
-        f"`halo-forge data prepare` --map tests={column}"
+        f"{place}: field '{column}' is not read, although it may hold the tests; rename it to "
+        f"'tests', or convert the file with `halo-forge data prepare --map tests={column}`"
     )
 
 

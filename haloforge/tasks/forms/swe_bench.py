@@ -94,8 +94,9 @@ def adapt(row: Row) -> Adapted:
         )
     if not clone.exists():
         raise InputError(
-            f"{row.place}: this machine lacks the clone {clone}; run {_PREPARE_COMMAND} here, or "
-            "`halo-forge submit env --tasks FILE` for a cluster"
+            f"{row.place}: field 'project': this machine lacks the Git repository {clone}; run "
+            f"{_PREPARE_COMMAND} here on the original tasks file and use its output (on a "
+            "cluster, run `halo-forge submit env --tasks FILE`)"
         )
     patch = text(row, "patch")
     test_patch = text(row, "test_patch")

@@ -196,7 +196,8 @@ def _tests(row: Row) -> tuple[list[dict[str, str]], int]:
         return [*public, *unpacked(row["private_test_cases"])], len(public)
     except ValueError as error:
         raise InputError(
-            f"{row.place}: the tests cannot be read ({error}); download the file again"
+            f"{row.place}: this row's tests cannot be read: {error}; if you downloaded this file "
+            "yourself, your copy may be corrupt, so download it again"
         ) from None
 
 
@@ -208,5 +209,5 @@ def unpacked(text: str) -> list[dict[str, str]]:
     """
     tests = json.loads(text) if text.lstrip().startswith("[") else unpack_tests(text)
     if not isinstance(tests, list):
-        raise ValueError(f"expected a list of tests, found {tests!r:.40}")
+        raise ValueError(f"expected a list of tests, found a value of type {type(tests).__name__}")
     return tests

@@ -189,7 +189,10 @@ def _problems(
         for problem in suite.adapt(_within_dates(reader, suite, settings), style, official):
             yield problem
     except ValidationError as error:
-        raise InputError(f"suite '{suite.name}': {first_fault(error)}") from None
+        raise InputError(
+            f"suite '{suite.name}': a row of its data converts to an invalid problem "
+            f"({first_fault(error)}); get the original data from {suite.origin}"
+        ) from None
     if suite.sha256 is not None and reader.sha256 != suite.sha256:
         raise InputError(
             f"suite '{suite.name}': the data in {reader.files[0]} does not match version "

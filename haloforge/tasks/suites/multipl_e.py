@@ -26,7 +26,8 @@ def multipl_e(rows: Iterable[Row], style: Style, official: bool = False) -> Iter
         if language is None:
             known = ", ".join(BY_NAME)
             raise InputError(
-                f"{row.place}: field 'language' is '{row['language']}', but must be one of {known}"
+                f"{row.place}: field 'language' is '{row['language']}', but must be one of "
+                f"MultiPL-E's own language codes: {known}"
             )
         yield Problem.model_validate(
             {

@@ -83,8 +83,8 @@ class Section:
             first_from_start = [at for at in positions if at >= start][:1]
             positions = first_from_start or positions
         if len(positions) != 1:
-            reason = f"matches {len(positions)} places" if positions else "does not match the file"
-            raise MismatchError(reason)
+            no_match = "does not match the file; copy its unchanged and removed lines exactly"
+            raise MismatchError(f"matches {len(positions)} places" if positions else no_match)
         return apply_at(lines, positions[0], marked)
 
     def _index_after_anchors(self, lines: Sequence[str], start: int) -> int | None:
@@ -135,7 +135,7 @@ class FileOperation:
             try:
                 start = section.apply(lines, start, draft)
             except MismatchError as error:
-                raise MismatchError(f"{path}: section {number} {error}") from None
+                raise MismatchError(f"{path}: hunk {number} {error}") from None
         # Keep the file's encoding and line endings, and whether it ends with a newline.
         content = encoded(path, ending_like(old, joined(lines)), draft.read_bytes(path))
         # The old file is deleted and the target is written. Without a move, they are the same.

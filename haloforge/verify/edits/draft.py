@@ -171,8 +171,8 @@ class Draft:
         self._searched += num_lines
         if self._searched > MAX_SEARCHED_LINES:
             raise LimitError(
-                f"applying the edits would search more than {MAX_SEARCHED_LINES:,} lines in all; "
-                "use fewer edits"
+                "finding where the edits belong takes too long (each edit searches its file again, "
+                f"which adds up to more than {MAX_SEARCHED_LINES:,} lines); use fewer edits"
             )
 
     @contextmanager

@@ -171,7 +171,10 @@ class _EditReader:
         self._edits += edits
         self._labels.use()
         if len(self._edits) > MAX_EDITS:
-            raise LimitError(f"the completion has more than {MAX_EDITS:,} edits; use fewer")
+            raise LimitError(
+                f"the completion has more than {MAX_EDITS:,} edits (such as SEARCH blocks or "
+                "files in a diff), which is the limit"
+            )
 
     def _read_block(self, fence: Fence) -> None:
         """Reads the code block that `fence` opens. If the block contains edits, the cursor stays

@@ -30,7 +30,7 @@ from textwrap import dedent
 from typing import Any
 
 from haloforge.languages import LANGUAGES
-from haloforge.languages.python_parser import PARSER_LOCK, parse_module
+from haloforge.languages.python_parser import PARSER_LOCK, describe_parse_error, parse_module
 from haloforge.schema import UNPARSED
 from haloforge.verify.extraction.blocks import Block, answer_text, blocks
 from haloforge.verify.extraction.choosing import chosen_block, definitions
@@ -134,7 +134,8 @@ def names_called(test_code: str, entry_point: str | None, judge: str = "function
         with PARSER_LOCK:
             free = free_names(test_code, entry_point or "")
     except UNPARSED as error:
-        raise ValueError(f"its tests do not parse: {error}") from None
+        reason = describe_parse_error(error)
+        raise ValueError(f"its tests do not parse as Python: {reason}") from None
     return [name for name in free if name == entry_point or name not in sys.stdlib_module_names]
 
 

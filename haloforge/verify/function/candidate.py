@@ -247,7 +247,7 @@ class Server:
                 line = self.codec.to_line([status, result, self.printed.text()], whole=is_outermost)
             except BaseException as error:
                 kind = MemoryError if isinstance(error, MemoryError) else CrossingError
-                failure = kind(f"the answer cannot be sent: {text_of(error)}")
+                failure = kind(f"the solution's result cannot be returned: {text_of(error)}")
                 line = self.codec.to_line(["error", failure, ""], whole=is_outermost)
             self.lines.write(line)
         return status == "value"
@@ -258,8 +258,9 @@ class Server:
         with self.turn:
             if not self.depth:
                 raise RuntimeError(
-                    "the solution used an object from the tests after its function had returned, "
-                    "for example in a background thread; this is not supported"
+                    "the tests gave the solution an object, such as a callback, and the solution "
+                    "used it after returning, for example in a background thread; this is not "
+                    "supported"
                 )
             request = ["ask", operation, number, operands, named.items(), self.printed.text()]
             self.lines.write(self.codec.to_line(request))
@@ -327,7 +328,9 @@ class Server:
         defined = [v for v in vars(solution).values() if getattr(v, "__module__", "") == "solution"]
         functions = [value for value in defined if isinstance(value, FunctionType)]
         if not functions:
-            raise NameError("the solution defines no function")
+            raise NameError(
+                "the solution defines no function, but the test check(candidate) needs one"
+            )
         return functions[-1]
 
 

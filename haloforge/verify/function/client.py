@@ -282,8 +282,9 @@ class Client:
             raise self.mark_lost(limit, "output_limit") from None
         except Exception as error:  # Decoding a forged message may raise any exception.
             reason = (
-                "the solution's process sent an invalid reply, probably because the solution "
-                f"wrote to the test runner's internal pipe ({error!s:.200})"
+                "the solution fails because its process sent the tests an invalid reply; it "
+                "probably wrote to a file descriptor that it did not open, as print() cannot "
+                f"cause this (internal detail: {error!s:.200})"
             )
             raise self.mark_lost(reason) from None
 

@@ -184,8 +184,8 @@ class Codec:
             return self.share(value, base, name)
         if depth == MAX_DEPTH:
             raise CrossingError(
-                f"a value is nested more than {MAX_DEPTH} levels deep, so it cannot pass between "
-                "the solution and the tests"
+                f"a value is nested more than {MAX_DEPTH} levels deep, which is too deep to send "
+                "between the solution's process and the tests' process"
             )
         if name in ELEMENTS:
             return {name: self.encode_all(list(base.__iter__(value)), depth + 1)}

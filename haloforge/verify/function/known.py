@@ -120,7 +120,7 @@ def rebuild(name: str, parts: list[Any]) -> Any:
     """Builds a value of a known type from its parts. A container is created empty. Raises an
     exception if the parts are invalid."""
     if name in PART_TYPES and any(type(part) is not PART_TYPES[name] for part in parts):
-        raise ValueError(f"a {name} value has components of the wrong type")
+        raise ValueError(f"the reply contains a malformed {name}")
     module, _, kind = name.rpartition(".")
     if name == "numpy.generic":  # This is a NumPy scalar, which is read as an array of one element.
         numpy = import_module(module)

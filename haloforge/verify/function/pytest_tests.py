@@ -52,7 +52,7 @@ class Recorder:
                 self.tester.refuse(name, self.unrunnable)
             elif any(report.failed for report in self.reports) or not self.reports:
                 # A test fails without an exception if it is marked as a strict xfail, but passes.
-                unexpected_pass = AssertionError("it passed, but was expected to fail")
+                unexpected_pass = AssertionError("the test is marked as a strict xfail, but passed")
                 self.tester.record(name, self.reason or unexpected_pass)
             elif any(report.passed and report.when == "call" for report in self.reports):
                 self.tester.record(name, None)
@@ -144,4 +144,8 @@ def run(tester: Tester, found: Collection) -> None:
         raise recorder.broken
     if not recorder.recorded and code != pytest.ExitCode.NO_TESTS_COLLECTED:
         name = pytest.ExitCode(code).name.lower().replace("_", " ")
-        tester.refuse("pytest", RuntimeError(f"it ended with {name}"))
+        reason = (
+            f"it exited with '{name}' before any test finished; check that the tests run in plain "
+            "pytest, without plugins or a conftest.py"
+        )
+        tester.refuse("pytest", RuntimeError(reason))

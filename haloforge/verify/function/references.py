@@ -282,7 +282,8 @@ class Lending:
         special = f"__{operation}__" if operation in ("next", "await") else operation
         if special not in self.specials[type(target), is_open(target)]:
             raise TypeError(
-                f"the solution may not use {operation} on an object that belongs to the tests"
+                f"the solution used {operation} on the tests' {type(target).__name__}, but that "
+                "type lacks this operation or does not allow it from the solution's process"
             )
         return perform(operation, target, *operands, **dict(named))
 

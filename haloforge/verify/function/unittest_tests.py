@@ -61,7 +61,7 @@ def run_cases(tester: Tester, module: ModuleType) -> None:
         addExpectedFailure = addSkip  # type: ignore[assignment]  # noqa: N815
 
         def addUnexpectedSuccess(self, test: Any) -> None:  # noqa: N802
-            self.reason = AssertionError("it passed, but was expected to fail")
+            self.reason = AssertionError("the test is marked @expectedFailure, but passed")
 
     result = suite.run(Result())
     if result.skipped and not result.shouldStop:

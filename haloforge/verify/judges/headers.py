@@ -142,7 +142,10 @@ def _precompile_header(sandbox: Sandbox, settings: VerifySettings, folder: Path,
     source = f"#include <{name}>\n".encode()
     result = sandbox.run(("/bin/sh", "-c", build), {"all.hpp": source}, b"", limits)
     if not result.clean:
-        raise InfraError(f"could not precompile {name}: g++ {describe_ending(result)}")
+        raise InfraError(
+            f"could not precompile {name} (g++ {describe_ending(result)}); check that g++ can "
+            "compile a file that includes this header"
+        )
     path = folder / f"{name}.gch"
     path.parent.mkdir(exist_ok=True)
     path.parent.chmod(0o755)

@@ -102,7 +102,7 @@ def describe_ending(result: RunResult) -> str:
     if result.signal is not None:
         name = signal.strsignal(result.signal)
         return f"died of signal {result.signal} ({name}) {_crash_line(result.stderr)}".rstrip()
-    return f"ended with status {result.exit_code} {_crash_line(result.stderr)}".rstrip()
+    return f"ended with status {result.exit_code}: {_crash_line(result.stderr)}".removesuffix(": ")
 
 
 def _crash_line(stderr: bytes) -> str:

@@ -360,8 +360,8 @@ def pytest_bundle(sandbox: Sandbox, settings: VerifySettings) -> bytes:
         result = sandbox.run(command, {"sources.zip": _pytest_sources()}, b"", limits)
         if not result.clean:
             raise InfraError(
-                "pytest could not be prepared for the sandbox, because the command that compiles "
-                f"it {describe_ending(result)}; run `halo-forge doctor`"
+                "could not precompile pytest to .pyc files for the sandbox, because Python "
+                f"{describe_ending(result)}; run `halo-forge doctor`"
             )
         _pytest_bundles[sandbox.places.python] = result.stdout
     return _pytest_bundles[sandbox.places.python]

@@ -80,9 +80,8 @@ def _compile(missing: dict[Path, bytes], place: Workplace) -> None:
     result = place.sandbox.run(command, {}, marshal.dumps([*missing.values()], 2), limits)
     if not result.clean:
         raise InfraError(
-            "could not precompile the project's Python files to byte code: the command "
-            f"{describe_ending(result)}; check that the project's Python works, and repeat the "
-            "command"
+            "could not precompile the project's Python files, because the Python interpreter in "
+            f"the sandbox {describe_ending(result)}; run `halo-forge doctor` to check the sandbox"
         )
     for file, line in zip(missing, result.stdout.splitlines(), strict=True):
         store(file, bytes.fromhex(line.decode()))

@@ -107,7 +107,8 @@ def project_folder(location: str) -> Iterator[Path]:
     folder = Path(location).resolve()
     if not folder.is_dir() or is_personal(folder):
         # The home folder and the folders above it count as personal.
-        reason = "holds personal files" if folder.is_dir() else "is not an existing folder"
+        personal = "is refused because it is your home folder, a folder above it, or ~/.local"
+        reason = personal if folder.is_dir() else "is not an existing folder"
         raise InputError(
             f"expected a project's folder or its .tar.gz archive, not {location}, which {reason}"
         )

@@ -138,9 +138,11 @@ class Project:
         self.grantable = place.sandbox.permissions
         self.parser = Parser(place)
         if refused := [name for name in problem.permissions if name not in self.grantable]:
+            notes = {"loopback": " (localhost networking)"}
+            needed = " or ".join(f"'{name}'{notes.get(name, '')}" for name in refused)
             raise ResourceError(
-                f"the {place.sandbox.tier} sandbox cannot safely give the permission "
-                f"{' or '.join(refused)}, which the tests need. Only bubblewrap can: run "
+                f"the {place.sandbox.tier} sandbox cannot safely give the permission {needed}, "
+                "which the tests need; only bubblewrap can, so run "
                 f"`{INSTALL}`, and allow user namespaces (see docs/sandbox.md)"
             )
         # Add the files that building the project generated, such as compiled extensions.

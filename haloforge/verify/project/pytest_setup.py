@@ -77,8 +77,9 @@ class Cases:
         for test, wanted in self._wanted.items():
             if items and max(wanted) >= self._counts[test]:
                 raise sys.modules["pytest"].UsageError(
-                    f"{test} has no case {max(wanted)}: it has {self._counts[test]} parametrized "
-                    "cases, numbered from 0; correct the test's name or the number after @"
+                    f"the test command selects {test}@{max(wanted)}, but that test has "
+                    f"{self._counts[test]} parametrized cases (@0 is the first); correct the "
+                    "test's name or the number after @"
                 )
         unwanted = {
             nodeid

@@ -32,7 +32,10 @@ from haloforge.verify.workspace.collect import PROJECT
 Status = Literal["passed", "failed", "skipped"]
 JUDGE_FOLDER = ".haloforge"
 """The folder inside a project in which the judge keeps its files."""
-HOW_TO_INSTALL = "run `halo-forge env prepare NAME PROJECT` and set verify.environment=NAME"
+HOW_TO_INSTALL = (
+    "install the project's dependencies with `halo-forge env prepare NAME PROJECT_FOLDER`, and "
+    "set verify.environment=NAME"
+)
 """The advice for a project whose tests lack a library."""
 UNFINISHED = "the process ended before this test did"
 _MAX_BUILD_JOBS = 4

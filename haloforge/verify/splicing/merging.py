@@ -137,7 +137,8 @@ class Merge:
             candidates = _prefer(candidates, lambda each: ast.dump(each.node.args) == arguments)
         if len(candidates) > 1:
             raise NoFunctionError(
-                f"`{new.name}` matches {len(candidates)} definitions; write it inside its class"
+                f"the completion's `{new.name}` matches {len(candidates)} definitions in the file; "
+                "the completion must put it inside its class"
             )
         return candidates[0].node if candidates else self._counterpart_of_another_kind(new, scope)
 
@@ -422,8 +423,9 @@ class Merge:
         replaced."""
         if self._file.shares_line(old):
             raise NoFunctionError(
-                f"the statement to replace shares line {old.lineno} with another one, so it "
-                "cannot be replaced alone; use a diff or search-and-replace blocks"
+                f"the completion's code block changes a statement that shares line {old.lineno} "
+                "with other code, but a code block can replace only whole lines; the completion "
+                "must use a diff or search-and-replace blocks"
             )
 
 

@@ -56,7 +56,10 @@ def with_function(text: str, function: str, code: str) -> str:
     """Returns the file `text` with `code` in place of `function`. The function keeps its decorators
     and docstring. Raises NoFunctionError if the code is invalid or too large."""
     if len(code) > MAX_CHARACTERS:
-        raise NoFunctionError(f"a function may have at most {MAX_CHARACTERS:,} characters")
+        raise NoFunctionError(
+            f"the completion's code has {len(code):,} characters, but a function may have at most "
+            f"{MAX_CHARACTERS:,} characters"
+        )
     module = module_of(text)
     old = functions_in(module)[function]
     owner = old.classes[-1] if old.classes else None

@@ -123,7 +123,7 @@ class Filling:
         num_characters = sum(len(each) for row in rows for each in row if isinstance(each, str))
         if num_characters > _MAX_TABLE_CHARACTERS:
             raise sqlite3.DataError(
-                f"the {len(rows)} test rows that were generated for one table have more than "
+                f"the {len(rows)} rows that were generated for it have more than "
                 f"{_MAX_TABLE_CHARACTERS:,} characters in all; simplify that table, or leave the "
                 "problem out"
             )

@@ -82,10 +82,16 @@ class Variations:
     def warning(self) -> str:
         """Describes any failure to vary the database, which may let a wrong query pass by chance.
         It is "" if nothing failed."""
-        parts = [f"{name} is not varied ({reason})" for name, reason in self._left_out.items()]
+        parts = [
+            f"test data generation skipped the table or index '{name}' ({reason})"
+            for name, reason in self._left_out.items()
+        ]
         parts = parts[:_MAX_NAMED]
         if self._error:
-            parts.append(f"the reference fails on a variation, which is not used ({self._error})")
+            parts.append(
+                f"the reference query fails on a test database with random rows ({self._error}), "
+                "so that database is skipped"
+            )
         return "; ".join(parts)
 
     def _choose_variations(self) -> list[bytes]:
@@ -170,8 +176,8 @@ class Variations:
         if failed := failure(result):
             _, reason = failed
             raise ProblemFaultError(
-                f"{AT_FAULT}reference query fails on a test copy of the database with altered "
-                f"rows ({reason}); correct or speed up that query, or leave the problem out"
+                f"{AT_FAULT}reference query did not finish on a test database with random rows: "
+                f"it {reason}; correct or speed up that query, or leave the problem out"
             )
         tables = [table.rounded() for table in tables_of(result)[1:]]
         self._error = next((table.error for table in tables if table.error), self._error)

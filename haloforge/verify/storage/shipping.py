@@ -5,6 +5,7 @@ system.
 """
 
 import os
+import platform
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
@@ -55,8 +56,8 @@ def _node_with(folder: Path) -> NodeAffinitySchedulingStrategy:
         except RayError:  # The node has died in the meantime.
             continue
     raise ResourceError(
-        f"no node of the cluster can read the problem's files in {folder}; start the run from a "
-        "machine in the cluster"
+        f"no node of the cluster can read the problem's files, which the driver cached in "
+        f"{folder}; start the run on one of the cluster's nodes, not on a machine outside it"
     )
 
 
@@ -77,6 +78,5 @@ def _chunks(folder: Path) -> Iterator[bytes]:
             messages.seek(0)
             cause = messages.readline().strip() or f"tar ended with status {tar.returncode}"
             raise InfraError(
-                f"{folder} could not be read on the node that has it: {cause}; check that node's "
-                "disk, and repeat the command"
+                f"the node {platform.node()} could not read the files: {cause}; check its disk"
             )

@@ -116,7 +116,8 @@ def local_snapshot(text: str) -> Path:
         if not (ray and ray.is_initialized()):
             raise ResourceError(
                 f"the cached copy of a problem's project or database ({path}) was deleted, so "
-                "nothing can be judged; load the problems again to recreate it"
+                "nothing can be judged; restart your script, so that it loads the problems again "
+                "and recreates the copy"
             )
         from haloforge.verify.storage.shipping import fetch_folder
 

@@ -218,9 +218,9 @@ def load_environment(snapshot: str, places: Places) -> Environment:
     for language, built_for in record.built_for.items():
         if (found := platform_of(language, record.with_python(places))) != built_for:
             raise ResourceError(
-                f"the environment of {', '.join(record.manifests)} was prepared for {built_for}, "
-                f"but {platform.node()} has {found}: install the same toolchain on every node, "
-                "and run `halo-forge env prepare` again"
+                f"the selected environment (built from {', '.join(record.manifests)}) was prepared "
+                f"for {built_for}, but {platform.node()} has {found}: install the same toolchain "
+                "on every node, and run `halo-forge env prepare` again"
             )
     # `reachable` gives a mirror of the folder if the sandboxes' user may not enter the original.
     return Environment(reachable(local_snapshot(snapshot)), record)

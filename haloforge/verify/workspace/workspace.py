@@ -165,7 +165,7 @@ class Workspace:
             box.folder = os.fsdecode(ready.read(_MAX_PATH_BYTES))
         if not box.folder:
             raise InfraError(
-                "could not create the sandboxed copy of the project, because the command "
+                "could not copy the project into a sandbox, because the sandbox "
                 f"{describe_ending(box.wait())}; run `halo-forge doctor` to check the sandbox"
             )
         return box
@@ -206,7 +206,7 @@ class Workspace:
         result = self._run(argv, b"", self._internal_limits)
         if not result.clean:
             raise InfraError(
-                "could not set up the sandboxed copy of the project, because the command "
+                "could not set up the model's shell, because haloforge's script in the sandbox "
                 f"{describe_ending(result)}; run `halo-forge doctor` to check the sandbox"
             )
         self.variables |= json.loads(result.stdout)
@@ -225,8 +225,8 @@ class Workspace:
             raise WorkspaceFullError
         if not result.clean:
             raise InfraError(
-                "could not read the model's changes from the sandbox, because the command "
-                f"{describe_ending(result)}"
+                "could not read the model's changes, because haloforge's script in the sandbox "
+                f"{describe_ending(result)}; run `halo-forge doctor` to check the sandbox"
             )
         printed = json.loads(result.stdout)
         hex_contents = printed["changes"]

@@ -72,7 +72,7 @@ def test_a_permission_gives_its_use_and_no_other_does(name, box):
     verdict = after(USES[name], box, permissions=[name])
     if box.tier == LANDLOCK and name in ("loopback", "shared_memory"):
         assert verdict["outcome"] == "infra_error"
-        refusal = f"landlock sandbox cannot safely give the permission {name}"
+        refusal = f"landlock sandbox cannot safely give the permission '{name}'"
         assert refusal in verdict["diagnostics"]
     else:
         assert verdict["outcome"] == "passed", verdict["diagnostics"]

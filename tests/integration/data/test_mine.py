@@ -200,7 +200,7 @@ def test_ray_gives_the_same_problems(mined, tmp_path):
         ("import no_such_library\n", "import no_such_library, which the sandbox lacks; from the"),
         (
             "import a\ndef test_a():\n    a.f()\n",
-            "none of 1 functions gives a problem (weak tests: 1",
+            "no training problem could be made from 1 function (weak tests: 1",
         ),
     ],
 )

@@ -99,7 +99,7 @@ def test_what_is_left_out_is_counted_by_reason(tmp_path):
     assert len(summary["left_out"]) == len(LEFT_OUT)
     assert all(name in reason for reason, [name] in summary["left_out"].items())
     assert len(rows_in(output)) == 1
-    with pytest.raises(InputError, match="no problem can be ported: 1 because"):
+    with pytest.raises(InputError, match="none of its problems can be ported: 1 left out, because"):
         port(jsonl(tmp_path / "b.jsonl", rows[:1]), "--to", "cpp", "--fresh")
     with pytest.raises(InputError, match="--to: tests that call a function cannot be run in bash"):
         port(source, "--to", "bash")

@@ -174,7 +174,7 @@ def test_a_failed_episode_counts_nowhere_and_is_played_again(session, inputs, tm
 def test_an_environment_that_always_fails_stops_the_run(session, inputs, tmp_path):
     given = sabotage(inputs, "a.error", "b.error", "c.error"), "benchmark.samples=1"
     with pytest.raises(
-        InfraError, match=r"every episode so far has failed: .*RuntimeError: out of order"
+        InfraError, match=r"every episode so far has failed \(.*RuntimeError: out of order"
     ):
         measured(session, inputs, tmp_path, *given)
 

@@ -75,7 +75,10 @@ def test_one_that_takes_too_long_is_ended_and_that_is_said_once(tmp_path, stands
     report.write()
     assert wait_until(lambda: len(said) == 1, 30)
     report.close()
-    assert said == [f"{tmp_path / REPORT} could not be written: it took longer than 2 s"]
+    assert said == [
+        f"{tmp_path / REPORT} could not be written: it took longer than 2 s; training is not "
+        "affected"
+    ]
     pids = [int(path.name) for path in tmp_path.iterdir() if path.name.isdigit()]
     assert pids and not any(Path("/proc", str(pid)).exists() for pid in pids)
 
@@ -84,8 +87,8 @@ def test_one_that_takes_too_long_is_ended_and_that_is_said_once(tmp_path, stands
     ("program", "told"),
     [
         ("import sys; sys.exit('one\\nNo such command')", "No such command"),
-        ("import os; os.kill(os.getpid(), 9)", "its process exited with code -9"),
-        ("import sys; sys.exit(3)", "its process exited with code 3"),
+        ("import os; os.kill(os.getpid(), 9)", "the process that writes it exited with code -9"),
+        ("import sys; sys.exit(3)", "the process that writes it exited with code 3"),
     ],
 )
 def test_one_that_fails_is_said_once(tmp_path, stands_in, program, told):
@@ -95,7 +98,7 @@ def test_one_that_fails_is_said_once(tmp_path, stands_in, program, told):
     report.write()
     assert wait_until(lambda: len(said) == 1, 30)
     report.close()
-    assert said == [f"{tmp_path / REPORT} could not be written: {told}"]
+    assert said == [f"{tmp_path / REPORT} could not be written: {told}; training is not affected"]
 
 
 def test_a_command_that_is_not_there_is_said(tmp_path, monkeypatch):

@@ -221,7 +221,7 @@ def test_no_sandbox_gets_an_expected_value(language, monkeypatch):
 def test_a_crash_or_a_time_out_names_its_call():
     crash = twice("python", "return 2 * n if n < 5 else [][n]")
     assert crash["outcome"] == "runtime_error" and crash["tests_passed"] == 1
-    assert f"test 2: twice_it({SECRET}) ended with status 1 IndexError" in crash["diagnostics"]
+    assert f"test 2: twice_it({SECRET}) ended with status 1: IndexError" in crash["diagnostics"]
     problem = calls_problem(TWICE, PAIRS, "lua", limits={"wall_s": 0.5})
     slow = judge(problem, solution(TWICE, "lua", "while n > 5 do end return 2 * n"))
     assert slow["outcome"] == "timeout" and slow["diagnostics"].startswith("test 2: twice_it(")

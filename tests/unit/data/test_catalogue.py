@@ -86,7 +86,7 @@ def test_the_list_tells_all_of_one_entry():
             "adapter: probelm",
             "field 'adapter': unknown adapter 'probelm'; known",
         ),
-        ("{language: python}", "{speed: 5}", "field 'options', field 'speed': Extra inputs"),
+        ("{language: python}", "{speed: 5}", "'options': adapter 'problem' has no option 'speed'"),
         ("{language: python}", "{language: cobol}", "field 'language': unknown language 'cobol'"),
         ("{prompt: question", "{promt: question", "field 'fields': adapter 'problem' has no field"),
         ("{prompt: question, ", "{", "needs to know which column holds 'prompt'"),

@@ -329,7 +329,8 @@ def test_a_known_model_needs_no_backend(tmp_path):
     words = ("--topic", "rust_async", "--output", str(tmp_path / "out.jsonl"), "--dry-run")
     told = invoked(*words, "--model", "claude-haiku-4-5")
     assert told.startswith("50 requests to claude-haiku-4-5") and "USD" in told
-    assert "add --backend, or start `halo-forge serve" in invoked(*words, "--model", "mine")
+    advice = "add --backend with its URL or a name from --list, or start `halo-forge serve"
+    assert advice in invoked(*words, "--model", "mine")
 
 
 def test_a_dry_run_counts_what_is_answered(tmp_path):

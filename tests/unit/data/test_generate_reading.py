@@ -111,7 +111,11 @@ def test_a_module_with_a_pytest_file_is_read():
         ('```json\n{"problem": "Add", "tests": [', "json", "it is incomplete JSON"),
         ("{'problem': 1}", "json", "it is not valid JSON"),
         ("{" * 100_000, "json", "it is not valid JSON"),
-        ('{"problem": 3, "tests": [1], "solution": "x"}', "incomplete", "'problem' is not text"),
+        (
+            '{"problem": 3, "tests": [1], "solution": "x"}',
+            "incomplete",
+            "'problem' is not a string",
+        ),
         (WHOLE.replace("}]", ""), "json", "its list of tests is incomplete JSON"),
         (WHOLE.replace('"stdout"', '"prints"'), "malformed", "field 'tests': expected tests"),
         (WHOLE.replace('"1\\n", "stdout"', '"0\\n", "stdout"'), "malformed", "two of its tests"),
@@ -156,7 +160,7 @@ def test_an_answer_that_was_cut_off_is_rejected_whatever_it_holds():
 def test_tests_that_repeat_count_once():
     same = json.dumps([TESTS[0]] * 4)
     found = read(WHOLE.replace(json.dumps(TESTS), same))
-    assert found == ("few_tests", "it has 1 different tests; expected 4")
+    assert found == ("few_tests", "it needs at least 4 tests with distinct inputs, but has 1")
 
 
 def test_patterns_are_checked_on_the_solution_s_code():

@@ -192,8 +192,8 @@ def test_the_key_of_ones_own_server_goes_there_and_to_this_machine(monkeypatch):
         assert find_backend(f"http://{here}/v1", "m").api_key() == "k"
     there = find_backend("https://gpu.example:8443/v1", "m")
     assert there.api_key() == "none"
-    told = f"{there.url} requires a key: set {CUSTOM_KEY_VARIABLE} and "
-    told += f"{CUSTOM_URL_VARIABLE}={there.url} in the environment"
+    told = f"{there.url} requires a key: set {CUSTOM_KEY_VARIABLE} in the environment, and set "
+    told += f"{CUSTOM_URL_VARIABLE}={there.url} to allow sending the key to this host"
     assert str(there.refused("401")) == f"{told} (401)"
     for named, sent in (
         ("https://gpu.example:8443", "k"),

@@ -105,7 +105,11 @@ def test_a_packed_file_is_unpacked(tmp_path, pack):
         ("a.csv", "a,A\n1,2\n", "line 1: two columns are called 'a'"),
         ("a.csv", 'a,b\n1,"2\n', "cannot be read"),
         ("a.json", '[{"a": 1},\n{"a" 2}]', "line 2: not valid JSON"),
-        ("a.json", '[{"a": 1},\n{"a": 2}', "line 2: not valid JSON: expected ']', found ''"),
+        (
+            "a.json",
+            '[{"a": 1},\n{"a": 2}',
+            "line 2: not valid JSON: expected ']', found the end of the file",
+        ),
         ("a.json", '[{"a": 1}]\n[{"a": 2}]', "line 1: not valid JSON: expected ']', found"),
         (
             "a.json",

@@ -94,7 +94,7 @@ def test_sft_counts_long_conversations_or_refuses_them(tiny_model, tmp_path, mon
     message, advice = advice_of(run, "sft.filter_overlong_prompts=false")
     assert "1 of 3 conversations to train on have a prompt that fills" in message
     assert not (tmp_path / "run").exists() and run(*advice) == "trained"
-    assert "truncates 1, and leaves out 1" in " ".join(capsys.readouterr().err.split())
+    assert "truncates 1 and leaves out 1 of 3" in " ".join(capsys.readouterr().err.split())
 
 
 def test_a_run_that_does_not_fit_can_begin_with_other_settings(begin):

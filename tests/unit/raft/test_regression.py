@@ -45,7 +45,8 @@ def test_repeated_problems_show_a_fall_without_more_samples(begin, capsys):
     assert (warned(run), rechecked(run)) == ([3], [])
     assert (
         "raft cycle 3: warning: the model is getting worse: on the same 20 problems, its pass rate "
-        "fell from 75.0% to 25.0%. Start a new run with raft.learning_rate=2.5e-05."
+        "fell from 75.0% to 25.0%. Start a new run with half the learning rate "
+        "(raft.learning_rate=2.5e-05)."
     ) in said(capsys)
 
 

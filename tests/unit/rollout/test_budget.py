@@ -48,7 +48,7 @@ def test_a_budget_is_read(text, tokens, seconds):
 
 @pytest.mark.parametrize("text", ["2M", "30", "0 tokens", "-1 min", "2 M min", ""])
 def test_another_text_is_refused(text):
-    with pytest.raises(InputError, match="is not a budget such as '2M tokens' or '30 min'"):
+    with pytest.raises(InputError, match=r"raft.budget: .* such as '2M tokens' or '30 min'"):
         load_settings(None, {"raft.budget": text})
 
 

@@ -67,8 +67,8 @@ def test_trainers_end_if_engines_cannot_wake_beside_them(capsys):
     session.trainer_pool = trainers
     assert session._set_policy(engines, "next") == 1.5 and not trainers.persists
     assert (
-        "out of memory; the GPUs may have run out of memory. The run continues, but more slowly, "
-        "because the trainers now exit after each cycle" in capsys.readouterr().err
+        "is retried with the trainers' GPU memory freed. The trainers now exit after each cycle, "
+        "which slows the run. The error was: out of memory" in capsys.readouterr().err
     )
     with pytest.raises(InfraError):
         session._set_policy(engines, "broken")

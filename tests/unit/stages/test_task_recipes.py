@@ -83,7 +83,9 @@ def test_a_row_s_frozen_libraries_replace_its_other_packages():
     recipe = recipe_for(Row(row, "row"))
     assert recipe.packages == ("attrs==22.1.0.*", "six==1.17.0", "setuptools==65.6.3.*")
     assert recipe.is_frozen
-    with pytest.raises(InputError, match="row: cannot read what to install"):
+    with pytest.raises(
+        InputError, match="row: field 'requirements' or 'environment' does not parse"
+    ):
         recipe_for(Row(row | {"environment": "a: [\n"}, "row"))
 
 

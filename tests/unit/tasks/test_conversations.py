@@ -182,7 +182,7 @@ def test_what_gives_no_answer_to_learn_is_left_out_and_counted():
             "role 'narrator' is not one of system, ",
         ),
         ({"messages": [{**USER, "content": [{"image": "x.png"}]}, MODEL]}, "'content' is not text"),
-        ({"messages": [{"role": "user"}, MODEL]}, "'content' is missing"),
+        ({"messages": [{"role": "user"}, MODEL]}, "under the key 'content' or 'value'"),
         ({"messages": ["Hello."]}, "expected an object with the keys 'role' and 'content'"),
         ({"conversations": "Hello."}, "field 'conversations': expected a list of turns"),
         (

@@ -51,7 +51,7 @@ def test_a_task_in_two_languages_is_two_problems(file, tmp_path, capsys):
     assert first.prompt.endswith("one C++ program in a ```cpp block.")
     assert second.prompt.endswith("one Python program in a ```python block.")
     assert (second.problem_id, second.group) == (f"{first.problem_id}-python", first.problem_id)
-    assert "left out 1 of 3 rows: 1 because an earlier row" in capsys.readouterr().err
+    assert "left out 1 of 3 rows: 1 row because an earlier row" in capsys.readouterr().err
     planned = plan(find_source(source), tmp_path / "out/train.jsonl", keep_all=True)
     assert preview(planned, 1).kept == prepare(planned, Report()).rows == 2
     again = read_problems(str(planned.output))

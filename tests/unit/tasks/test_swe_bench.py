@@ -116,7 +116,7 @@ def test_other_trainers_get_rewards_for_these_rows(row):
         ({"FAIL_TO_PASS": "[test"}, "field 'FAIL_TO_PASS'"),
         ({"FAIL_TO_PASS": ["TestAdd/one"]}, "in neither pytest's nor unittest's format"),
         ({"image_assets": '{"patch": []}'}, "a row of SWE-bench Multimodal"),
-        ({"project": "/missing/calc"}, "lacks the clone /missing/calc; run `halo-forge env"),
+        ({"project": "/missing/calc"}, "Git repository /missing/calc; run `halo-forge env"),
         ({"install_config": "[1]"}, "field 'install_config': expected an object"),
     ],
 )

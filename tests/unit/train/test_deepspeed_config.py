@@ -131,5 +131,5 @@ def test_adam_settings_must_not_contradict_the_json(tmp_path):
     path = tmp_path / "adam.json"
     path.write_text('{"optimizer": {"params": {"betas": [0.9, 0.95]}}}')
     assert TrainSettings(deepspeed=str(path), adam_epsilon=1e-6).of_stage(1, None).epochs == 1
-    with pytest.raises(InputError, match=r"train.adam_beta2 the value 0.95, .* give it 0.99"):
+    with pytest.raises(InputError, match=r"betas\[1\]' is 0.95, but train.adam_beta2 is 0.99"):
         TrainSettings(deepspeed=str(path), adam_beta2=0.99)

@@ -296,7 +296,7 @@ def test_another_policy_in_the_engines_stops_the_run(model, one_worker, tiny_mod
         for drawn in (alone(other, samples, 1.0), alone(other.unload(), samples, TEMPERATURE)):
             samples.engines = [row.numpy() for row in drawn]
             for compare in (StoredOldLogprobs, sampled_ratio):
-                with pytest.raises(InfraError, match=r"vLLM disagree .* Nothing was trained"):
+                with pytest.raises(InfraError, match=r"vLLM disagree .* nothing was trained"):
                     compare(samples, [(ROWS, read)], torch.device("cpu"))
             older = StoredOldLogprobs(samples, [(ROWS, read)], torch.device("cpu"), older=True)
             assert older.ratio["std"] > 0.3, "on purpose"
@@ -354,7 +354,7 @@ def test_stale_tokens_are_weighted_and_current_ones_are_still_checked(tiny_model
 
     for reference in references(num_stale=51):
         assert reference.of([0])[1].tolist() == pytest.approx([0.5] * 50 + [1] * 50)
-    with pytest.raises(InfraError, match="must have used other weights"):
+    with pytest.raises(InfraError, match="probably used other weights"):
         references(num_stale=20)
 
 
@@ -391,7 +391,7 @@ def test_one_step_needs_no_pass_of_its_own_for_the_reference(name, model, one_wo
     assert (gradients[0] - gradients[1]).norm() < 1e-4 * gradients[0].norm()
     assert references[1].compare() == pytest.approx(references[0].ratio, abs=1e-3)
     samples.engines = [each + 1 for each in samples.engines]
-    with pytest.raises(InfraError, match="must have used other weights"):
+    with pytest.raises(InfraError, match="probably used other weights"):
         references[1].compare()
 
 

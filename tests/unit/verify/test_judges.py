@@ -128,7 +128,10 @@ FUNCTION = {"judge": "function", "test_code": "assert f(1) == 2"}
     [
         ({"judge": "function"}, "'judge' is 'function' needs the field 'test_code'"),
         ({"judge": "pytest", "test_code": ""}, "'pytest' needs the field 'test_code'"),
-        ({**FUNCTION, "test_code": "assert (f(1)"}, "'test_code' does not parse: .*line 1"),
+        (
+            {**FUNCTION, "test_code": "assert (f(1)"},
+            "'test_code' does not parse as Python: .*line 1",
+        ),
         ({**FUNCTION, "entry_point": "f()"}, r"a name or 'Class\(\).method', not 'f\(\)'"),
         (
             {**FUNCTION, "comparison": "float"},
@@ -252,7 +255,7 @@ def test_missing_compiler_names_what_to_install(monkeypatch):
 )
 def test_the_line_that_tells_why_it_ended(stderr, reason):
     ended = run(exit_code=3, stderr=stderr.encode())
-    assert describe_ending(ended) == f"ended with status 3 {reason}".rstrip()
+    assert describe_ending(ended) == f"ended with status 3: {reason}".removesuffix(": ")
 
 
 def test_a_signal_is_told_by_its_name():

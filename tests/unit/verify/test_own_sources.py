@@ -129,7 +129,7 @@ def test_an_entry_point_is_known_by_its_name(tmp_path, monkeypatch):
     first = VerifySettings(verifier="toy").custom_source()
     assert first is not None
     assert first.load()().judge("", None, None).outcome == "passed"
-    with pytest.raises(InputError, match="verifier bad: ModuleNotFoundError"):
+    with pytest.raises(InputError, match=r"verifier bad: .* loaded \(ModuleNotFoundError"):
         VerifySettings(verifier="bad")
     with pytest.raises(InputError, match=r"Known: .*toy"):
         VerifySettings(verifier="tox")

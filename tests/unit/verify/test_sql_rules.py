@@ -141,8 +141,14 @@ def test_a_query_is_a_part_of_any_text(parts):
         pytest.param(
             "(x); INSERT INTO other VALUES (zeroblob(2000000))", "", marks=pytest.mark.slow
         ),
-        ("(x); INSERT INTO other VALUES (hex(zeroblob(500000)))", "other is not varied"),
-        ("(x CHECK (own(x))); INSERT INTO other VALUES (1)", "other is not varied (no such func"),
+        (
+            "(x); INSERT INTO other VALUES (hex(zeroblob(500000)))",
+            "test data generation skipped the table or index 'other'",
+        ),
+        (
+            "(x CHECK (own(x))); INSERT INTO other VALUES (1)",
+            "test data generation skipped the table or index 'other' (no such func",
+        ),
     ],
 )
 def test_a_table_that_cannot_be_varied_is_left_out_alone(tmp_path, table, warning):
@@ -161,7 +167,7 @@ def test_an_error_on_a_variation_is_named():
     fails = f"{TITLES} WHERE json(iif((SELECT sum(pages) FROM book) = 1010, 1, 'x'))"
     verdict = judged({"database": SCRIPT, "reference": TITLES}, fails)
     assert verdict["diagnostics"].endswith("fails with other data in the tables: malformed JSON")
-    with pytest.warns(UserWarning, match="the reference fails on a variation"):
+    with pytest.warns(UserWarning, match="the reference query fails on a test database"):
         verdict = judged({"database": SCRIPT, "reference": fails}, fails)
     assert verdict["outcome"] == "passed" and "malformed JSON" in verdict["diagnostics"]
 
