@@ -136,6 +136,9 @@ class Compiler:
     no_main: bytes = b""
     """The text that marks the compiler's error about a missing `main`. After this error, the build
     is retried with `without_main`."""
+    maybe_broken: bytes = b""
+    """The text that marks an error which a damaged installation may cause. After such an error, the
+    language's example is built too, to find out whether the program is at fault."""
 
 
 @dataclass(frozen=True, kw_only=True, eq=False)

@@ -116,6 +116,8 @@ RUST: Language = Language(
             flags_after=LINKER,
             # `#[test]` functions need the first options to build, and the second option to run.
             harness=("--test -C debug-assertions", "--test-threads=1"),
+            # rustc names this crate if it is missing, or belongs to another version of rustc.
+            maybe_broken=b"`std`",
         ),
     ),
     # This program is run to check that the toolchain works.

@@ -8,6 +8,8 @@ An `answer` is the code that was extracted from a completion, with the language 
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
+from haloforge.errors import InfraError
+from haloforge.languages import LANGUAGES
 from haloforge.languages.cpp import STANDARD, standard
 from haloforge.languages.rust import OPTIMISED
 from haloforge.sandbox.limits import MIB, BoxLimits
@@ -77,7 +79,7 @@ def compile_answer(
     function_alone: bool = False,
     solution: str | None = None,
 ) -> Compilation:
-    """Compiles a program in a new sandbox. Raises InfraError if the sandbox fails.
+    """Compiles a program in a new sandbox. Raises InfraError if the sandbox or compiler fails.
 
     A verifier runs one compilation at a time, because it has one core. If `function_alone` is true,
     the source needs no `main`. If haloforge generated part of the source, `solution` is the model's
@@ -100,6 +102,9 @@ def compile_answer(
                 result = _run_compiler(
                     command, all_files, toolchain, sandbox, cached.with_room(limits), function_alone
                 )
+            marker = toolchain.maybe_broken
+            if marker and marker in result.stderr and not result.clean:
+                _require_still_working(toolchain, code, sandbox, settings)
         # A check such as a linter gets the code as it was written, without the added header.
         if result.clean and toolchain.check:
             original_files = {**files, toolchain.source: answer.code.encode(errors="replace")}
@@ -143,6 +148,26 @@ def _run_compiler(
         command = [_without_main(word, toolchain) for word in command]
         return sandbox.run(command, files, b"", limits, executable)
     return result
+
+
+def _require_still_working(
+    toolchain: Toolchain, code: str, sandbox: Sandbox, settings: VerifySettings
+) -> None:
+    """Raises InfraError if the language's example fails to compile too, as it does after the
+    compiler was replaced during a run. The errors of `code` alone prove nothing, because a program
+    can make the compiler print any text."""
+    example = LANGUAGES[toolchain.language].prints_42
+    if code == example:  # This is the check at the start of a run, which reports failures itself.
+        return
+    files = {toolchain.source: example.encode()}
+    limits = compile_limits(settings)
+    result = sandbox.run(toolchain.compile, files, b"", limits, toolchain.executable)
+    if toolchain.maybe_broken in result.stderr:
+        error = result.stderr.decode(errors="replace").partition("\n")[0]
+        raise InfraError(
+            f"{toolchain.version[0]} cannot compile even a correct program ({error}); if it was "
+            "installed or upgraded during the run, repeat the command, and otherwise reinstall it"
+        )
 
 
 def _folder_as_program(folder: Tree | None, toolchain: Toolchain, sandbox: Sandbox) -> bytes | None:

@@ -151,6 +151,21 @@ def test_a_broken_toolchain_blames_no_completion(changes, message):
         verdict("perl", "1;", {"languages": [PERL | changes]}, judge="program", test_code="1;")
 
 
+def test_a_rustc_that_has_lost_its_standard_library_blames_no_completion():
+    # The check at the start of a run leaves out flags, so only later builds are broken.
+    broken = {"extends": "rust", "flags": ["--sysroot", "/usr/share"]}
+    judged = verdict("rust", "fn main() {}", {"languages": [broken]})
+    assert judged.outcome == "infra_error"
+    assert "rustc cannot compile even a correct program (error[E0463]" in judged.diagnostics
+
+
+def test_a_completion_cannot_pretend_that_rustc_is_broken():
+    code = 'compile_error!("\\nerror[E0463]: can\'t find crate for `std`"); fn main() {}'
+    judged = verdict("rust", code)
+    assert judged.outcome == "compile_error"
+    assert "crate for `std`" in judged.diagnostics
+
+
 def test_the_rows_of_public_sets_are_read(tmp_path):
     start, body, tests = "function f(n)\n", "return n + 1\nend", "assert(f(1) == 2)"
     solved = {"prompt": start, "canonical_solution": body, "test": tests, "entry_point": "f"}
