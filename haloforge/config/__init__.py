@@ -406,7 +406,7 @@ def _put(tree: dict[str, Any], keys: Sequence[str], value: Any) -> None:
             name = ".".join(keys[:depth])
             raise InputError(
                 f"setting '{name}' takes a single value (now {inner!r}), so it has no key "
-                f"'{keys[depth]}'; use --set {name}=VALUE"
+                f"'{keys[depth]}'; `halo-forge config WORD` finds a setting's full name"
             )
         tree = inner
     tree[keys[-1]] = value

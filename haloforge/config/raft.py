@@ -264,7 +264,7 @@ class RaftSettings(Section):
                     effect = (
                         "trains each cycle only on its own samples"
                         if name == "train_on"
-                        else "uses one learning-rate schedule (train.schedule) for all cycles"
+                        else "uses one learning-rate schedule for all cycles"
                     )
                     raise InputError(
                         f"raft.{name} cannot be used with raft.problems_per_cycle, which {effect}; "

@@ -146,8 +146,10 @@ def plan(
     input_paths = {Path(file).resolve() for file in (*source.files, *source.test_files)}
     for path in (output, planned.test_output):
         if path.resolve() in input_paths:
+            writer = "--output" if path == output else "the test split, which goes next to --output"
             raise InputError(
-                f"{path}: this input file would be overwritten; use an --output in another folder"
+                f"{path}: this input file would be overwritten by {writer}; use an --output in "
+                "another folder"
             )
     _check_test_file_stays_valid(planned)
     return planned
@@ -169,9 +171,9 @@ def _check_test_file_stays_valid(planned: Plan) -> None:
             changed = [key for key in _SPLIT_OPTIONS if earlier.get(key) != current.get(key)]
             if changed:
                 raise InputError(
-                    f"{path} would be overwritten: an earlier run wrote it as the test split of "
-                    f"{name} and used other options ({', '.join(changed)}); use an --output in "
-                    "another folder"
+                    f"this command also writes {path}, which would replace the test split of "
+                    f"{name} with one made with other options ({', '.join(changed)}); use an "
+                    "--output in another folder"
                 )
 
 

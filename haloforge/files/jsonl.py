@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from itertools import accumulate
 from pathlib import Path
+from shlex import quote
 from typing import Any, TextIO, TypeVar, overload
 
 from pydantic import ValidationError
@@ -90,8 +91,9 @@ class JsonLines(LazyRows[dict[str, Any]]):
                 is_jsonl = (format_of(path.name) or JSON_LINES) == JSON_LINES and is_lines(handle)
             if not is_jsonl:
                 raise InputError(
-                    f"{path}: expected JSON Lines in UTF-8, found another format or encoding; save "
-                    "it as a UTF-8 .jsonl file with one object per line"
+                    f"{path}: expected JSON Lines in UTF-8, with one object per line; to convert "
+                    f"the file, run `halo-forge data prepare --dataset {quote(str(path))} --for "
+                    "sft --no-test --output sft.jsonl`"
                 )
         self.path = path
         self._line_numbers = array("q", (number for number, _ in read_jsonl(path)))

@@ -91,7 +91,7 @@ def _installed(mono: Compiler, find: Find) -> Compiler:
     libraries = _newest(dotnet, "packs/Microsoft.NETCore.App.Ref/*/ref/net*")
     if not (compiler and libraries):
         # `halo-forge doctor` shows the text of `lacks` as a warning.
-        return replace(mono, lacks="the .NET SDK: Mono rejects or miscompiles C# after version 6")
+        return replace(mono, lacks="the .NET SDK: Mono supports only C# 6 and older")
     # The libraries' folder is named after the version of .NET, such as `net8.0`.
     framework = {
         "name": "Microsoft.NETCore.App",

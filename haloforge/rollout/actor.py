@@ -429,16 +429,11 @@ def _build(kind: str, spec: EngineSpec) -> Engine:
         from haloforge.rollout.vllm_engine import VllmEngine
 
         return VllmEngine(spec)
+    needs_vllm = "needs vLLM, not transformers; install vLLM and set rollout.engine=vllm"
     if spec.settings.tensor_parallel > 1:
-        raise ResourceError(
-            "rollout.tensor_parallel needs vLLM, but the engine is transformers; use vLLM, or set "
-            "rollout.tensor_parallel=1"
-        )
+        raise ResourceError(f"rollout.tensor_parallel {needs_vllm}, or use one GPU per engine")
     if spec.settings.engine_kwargs:
-        raise ResourceError(
-            "rollout.engine_kwargs needs vLLM, but the engine is transformers; use vLLM, or remove "
-            "that setting"
-        )
+        raise ResourceError(f"rollout.engine_kwargs {needs_vllm}, or remove these arguments")
     from haloforge.rollout.transformers_engine import TransformersEngine
 
     return TransformersEngine(spec)

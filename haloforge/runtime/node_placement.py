@@ -89,7 +89,8 @@ def _place_on(
     usable_nodes = compute_nodes(nodes, gpus, resource)
     if not usable_nodes:
         resource_clause = (
-            f" and the Ray resource '{resource}' that ray.compute_resource requires"
+            f" and the Ray resource '{resource}' together; start such a node with `ray start "
+            "--resources`, or change ray.compute_resource"
             if resource
             else ""
         )

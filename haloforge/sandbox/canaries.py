@@ -186,8 +186,8 @@ def _run(sandbox: _Sandbox, limits: BoxLimits, code: str, *arguments: str, stdin
     if not result.clean:
         lines = result.stderr.decode(errors="replace").strip().splitlines()
         raise InfraError(
-            "the sandbox's Python (verify.python, or else the system's python3) failed a "
-            f"self-test with {lines[-1] if lines else result}"
+            f"the sandbox's Python failed a self-test with {lines[-1] if lines else result}; "
+            "repair it, or choose another with the setting verify.python"
         )
     return result.stdout.decode()
 

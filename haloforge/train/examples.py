@@ -190,7 +190,10 @@ def _encode_in_tasks(
     except RayError as error:
         lines = str(error).strip().splitlines()
         reason = lines[-1] if lines else type(error).__name__
-        raise InfraError(f"the rows to {purpose} on could not be tokenized: {reason}") from error
+        raise InfraError(
+            f"the rows to {purpose} on could not be tokenized ({reason}); check that no node has "
+            "run out of memory, and repeat the command"
+        ) from error
     return [*zip(summaries, (table for _, table in refs), strict=True)]
 
 

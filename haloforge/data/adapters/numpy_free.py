@@ -3,7 +3,7 @@ may not have it."""
 
 import ast
 
-from haloforge.languages.python_parser import parse_module
+from haloforge.languages.python_parser import describe_parse_error, parse_module
 
 # The source code of the stand-in, which takes the place of the line `import numpy as np`. Its
 # `ndarray` exists only for the tests' `isinstance` checks. These are always false, because a
@@ -40,7 +40,9 @@ def without_numpy(test_code: str) -> str:
     try:
         tree = parse_module(test_code)
     except (SyntaxError, ValueError) as error:
-        raise ValueError(f"its tests do not parse: {error}") from None
+        raise ValueError(
+            f"its tests do not parse as Python: {describe_parse_error(error)}"
+        ) from None
     used = {
         node.attr
         for node in ast.walk(tree)

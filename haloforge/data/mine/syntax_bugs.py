@@ -192,8 +192,8 @@ class BugMiner(Miner):
         if full_key in jobs and isinstance(error := self._seconds_or_error[full_key], str):
             failure = error.removeprefix(AT_FAULT).removeprefix("reference fails its tests: ")
             self._mining.workers.report.warn(
-                "warning: the unchanged project fails its test command, so functions whose tests "
-                "cannot be run and passed separately are left out; to keep them, fix this "
+                "warning: the unchanged project fails its test command, so functions are left out "
+                "unless their own tests pass without the rest of the suite; to keep them, fix this "
                 f"failure: {failure}"
             )
 

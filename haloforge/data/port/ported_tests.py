@@ -53,7 +53,7 @@ def port_tests(problem: Problem, verifier: Verifier, add_inputs: bool, seed: int
     """
     if not Task(problem).judge.has_python_tests:
         raise NotPortableError(
-            "only Python tests such as `assert f(1) == 2` can be ported, and it has none"
+            "it has no tests that call a Python function, such as `assert f(1) == 2`"
         )
     if not problem.reference.get("python"):
         raise NotPortableError("it has no reference in Python")

@@ -82,7 +82,7 @@ class Reference:
                 "its tests never call the solution, or their values are too large to port"
             )
         if len({call.function for call in calls}) > 1:
-            raise NotPortableError("its tests call several functions, but only one can be ported")
+            raise NotPortableError("its tests call more than one of the solution's functions")
         distinct = {repr(call.arguments): call for call in calls}
         return [*distinct.values()]
 

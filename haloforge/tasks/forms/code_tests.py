@@ -69,8 +69,7 @@ def _assert_case(tests: Any) -> Fields | None:
         raise ValueError("expected 'assert_case' to be Python code, as a string or a list of them")
     if any(str(each or "").strip() for each in inputs_and_outputs):
         raise ValueError(
-            "the row has tests both in 'assert_case' and in 'inputs' and 'outputs'; keep only one "
-            "kind"
+            "the row has two kinds of tests ('assert_case', and 'inputs' with 'outputs'); keep one"
         )
     return {"judge": "function", "test_code": "\n".join(cases)}
 

@@ -98,7 +98,7 @@ def describe_ending(result: RunResult) -> str:
     if result.output_truncated:
         return f"printed more than {len(result.stdout) // 1024} KiB"
     if result.killed:
-        return "was killed over a limit of all its processes together"
+        return "was killed because its processes together exceeded a limit"
     if result.signal is not None:
         name = signal.strsignal(result.signal)
         return f"died of signal {result.signal} ({name}) {_crash_line(result.stderr)}".rstrip()

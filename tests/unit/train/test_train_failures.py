@@ -78,6 +78,6 @@ def test_rows_that_ray_lost(error, monkeypatch, tmp_path):
     monkeypatch.setattr(ray, "put", lambda value: value)
     monkeypatch.setattr(examples.chat, "tokenizer_in", lambda folder, template: None)
     monkeypatch.setattr(examples.chat, "trained_end_id", lambda tokenizer, folder: 2)
-    with pytest.raises(InfraError, match="the rows to train on could not be tokenized: ") as caught:
+    with pytest.raises(InfraError, match=r"rows to train on could not be tokenized \(") as caught:
         examples.encode_rows([{"messages": []}] * 1001, tmp_path, 64)  # which tasks encode
     assert "\n" not in str(caught.value)
