@@ -194,7 +194,10 @@ def places_from_settings(path: str | None, python: str | None) -> Places:
     """Returns the `Places` for the settings `verify.path` and `verify.python`. `python` is an
     interpreter or the folder of a virtual environment. Raises InputError if a path does not
     exist."""
-    first = tuple(str(Path(name).expanduser()) for name in (path or "").split(":") if name)
+    # Sandboxes see a tool's installation only at its real path. In a linked folder, the tool's
+    # relative links would lead nowhere, and the system's tool of the same name would run instead.
+    names = filter(None, (path or "").split(":"))
+    first = tuple(str(Path(name).expanduser().resolve()) for name in names)
     for name in first:
         if not Path(name).is_dir():
             raise InputError(

@@ -67,3 +67,10 @@ def test_what_is_not_there_is_a_line(folder):
     (folder / "python").chmod(0o755)
     with pytest.raises(ResourceError, match=r"python does not run"):
         judged("", "python", "", python=f"{folder}/python")
+
+
+def test_a_linked_folder_of_tools_is_used_at_its_real_path(tmp_path):
+    (tmp_path / "tools-1.2/bin").mkdir(parents=True)
+    (tmp_path / "tools").symlink_to("tools-1.2")
+    places = VerifySettings(path=str(tmp_path / "tools/bin")).places()
+    assert places.first == (str(tmp_path.resolve() / "tools-1.2/bin"),)
