@@ -149,7 +149,7 @@ def test_nodes_that_may_come_are_asked_for_and_waited_for(cloud, capsys):
             r"tensor_parallel to at most 4; the run does not fit even if .* maximum of 3 nodes",
         ),
         (["rollout.placement=colocated", "rollout.engines=3"], r"per GPU, and Ray has 8 GPUs"),
-        (["ray.compute_resource=gpu"], r"'gpu' that ray.compute_resource requires; .* autoscaler"),
+        (["ray.compute_resource=gpu"], r"'gpu' .* ray.compute_resource; .* autoscaler"),
     ],
 )
 def test_what_the_autoscaler_can_never_add_is_refused_at_once(cloud, assignments, told):
