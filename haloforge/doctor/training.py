@@ -27,6 +27,7 @@ from haloforge.config import Settings
 from haloforge.doctor.finding import Finding, Status, StepFailedError, Steps, fault, require
 from haloforge.model.bases import resolve_base
 from haloforge.model.precision import cpu_has_bf16
+from haloforge.system.process import gpu_trainer_variables
 from haloforge.tasks.sft import read_sft
 from haloforge.train.attention import may_attend_in_blocks
 from haloforge.train.batching import FlatBatch
@@ -93,6 +94,8 @@ def _worker(
     warnings.simplefilter("ignore", FutureWarning)
     os.environ.update(RANK=str(rank), LOCAL_RANK=str(rank), WORLD_SIZE=str(num_workers))
     os.environ.update(GLOO_SOCKET_IFNAME="lo", NCCL_SOCKET_IFNAME="lo")
+    # These change how a model is loaded onto a GPU, which must be tested as a run does it.
+    os.environ.update(gpu_trainer_variables())
     checks = Steps("train", tell=rank == 0)
     with suppress(StepFailedError):
         _train(checks, rank, num_workers, rendezvous, base, settings)
