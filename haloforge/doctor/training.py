@@ -94,7 +94,7 @@ def _worker(
     warnings.simplefilter("ignore", FutureWarning)
     os.environ.update(RANK=str(rank), LOCAL_RANK=str(rank), WORLD_SIZE=str(num_workers))
     os.environ.update(GLOO_SOCKET_IFNAME="lo", NCCL_SOCKET_IFNAME="lo")
-    # These change how a model is loaded onto a GPU, which must be tested as a run does it.
+    # Use the allocator options of real trainers, since they decide how a model gets onto a GPU.
     os.environ.update(gpu_trainer_variables())
     checks = Steps("train", tell=rank == 0)
     with suppress(StepFailedError):

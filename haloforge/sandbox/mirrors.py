@@ -177,8 +177,8 @@ def _relocated(text: str, top: Path) -> str:
         return f"home = {_mirrored(real) if inaccessible_ancestor(real) else real}"
 
     text = re.sub(r"(?m)^home *= *(?P<path>.*\S)", new_home_line, text)
-    # For example, `/root/` becomes `/var/cache/haloforge/tools/root/`. A path that directly follows
-    # `tools` is already part of a mirror's path, and is left alone.
+    # For example, `/FOLDER/` becomes `/var/cache/haloforge/tools/FOLDER/`. A path that directly
+    # follows `tools` is already part of a mirror's path, and is left alone.
     private = inaccessible_ancestor(top) or top
     not_in_mirror = f"(?<!{MIRRORS.name})"
     return re.sub(f"{not_in_mirror}{re.escape(str(private))}/", f"{_mirrored(private)}/", text)
