@@ -1,5 +1,6 @@
 """What all tests have: isolation, a tiny Llama with its tokenizer, a run in object storage."""
 
+import atexit
 import gc
 from collections import Counter
 
@@ -35,6 +36,7 @@ def pytest_addoption(parser):
 
 def pytest_collection_finish():
     gc.freeze()  # or each `gc.collect()` would search all that was imported
+    atexit.register(gc.unfreeze)  # or Triton would report its objects as leaked
 
 
 def pytest_runtest_logreport(report):
@@ -42,7 +44,6 @@ def pytest_runtest_logreport(report):
 
 
 def pytest_sessionfinish(session):
-    gc.unfreeze()  # or Triton would report its objects as leaked
     if session.config.getoption("record_durations") and not hasattr(session.config, "workerinput"):
         record(dict(_seconds))
 

@@ -26,10 +26,10 @@ from tests.support.paths import ROOT
 from tests.support.releases import RELEASES, recorded
 
 LINES = {
-    f"{release}-{line.split()[0]}": line
+    release: {line.split()[0]: line for line in recorded(release, "names.txt")}
     for release in RELEASES
-    for line in recorded(release, "names.txt")
 }
+NEEDS_VERIFIERS = "haloforge.rewards.verifiers"
 IN_THE_SANDBOX = ("haloforge.verify.function.", "haloforge.verify.spawner")
 
 
@@ -75,14 +75,11 @@ def takes(function, released):
     return rest and not new and (kinds.VAR_KEYWORD in free or {*by_name} <= {*parameters})
 
 
-@pytest.mark.parametrize("line", LINES.values(), ids=LINES)
-def test_a_released_module(line):
+def lost_members(line):
+    """The members in a module's line that are missing, or that refuse their released arguments."""
     name, *members = line.split()
-    if name == "haloforge.__main__":
-        return
-    if name == "haloforge.rewards.verifiers":
-        pytest.importorskip("verifiers")
-    module, lost = import_module(name), []
+    module = import_module(name)
+    lost = []
     for member in members:
         path, bracket, released = member.rstrip(")").partition("(")
         found = module
@@ -94,8 +91,24 @@ def test_a_released_module(line):
         if name.startswith(IN_THE_SANDBOX) or (constant and path[0].isupper() and not there):
             continue
         if not there or (bracket and callable(found) and not takes(found, released)):
-            lost.append(member)
-    assert lost == []
+            lost.append(f"{name}.{member}")
+    return lost
+
+
+# A test for each of the 2,600 lines would take pytest longer than all the checks take.
+@pytest.mark.parametrize("release", RELEASES)
+def test_the_modules_of_a_release(release):
+    left_out = ("haloforge.__main__", NEEDS_VERIFIERS)
+    lines = [line for name, line in LINES[release].items() if name not in left_out]
+    assert lines
+    lost = [member for line in lines for member in lost_members(line)]
+    assert not lost, "\n".join(lost)
+
+
+@pytest.mark.parametrize("release", RELEASES[1:])
+def test_the_released_environment_for_verifiers(release):
+    pytest.importorskip("verifiers")
+    assert lost_members(LINES[release][NEEDS_VERIFIERS]) == []
 
 
 @pytest.mark.parametrize("release", RELEASES[1:])
@@ -107,7 +120,7 @@ def test_new_fields_come_after_the_released_ones(release):
         module, fields = line.split()[0], defaultdict(list)
         for owner, field in re.findall(r" (\w+)\.(\w+):", line):
             fields[owner].append(field)
-        if module.startswith((*IN_THE_SANDBOX, "haloforge.rewards.verifiers")):
+        if module.startswith((*IN_THE_SANDBOX, NEEDS_VERIFIERS)):
             continue
         for owner, released in fields.items():
             if not keeps_order(getattr(import_module(module), owner), released):
@@ -128,7 +141,7 @@ def keeps_order(kind, released):
 
 def test_sampling_takes_the_arguments_that_it_took():
     """Which `sample_and_judge` hands to `SamplingJob`, whatever their names."""
-    released = LINES["445cfa7-haloforge.sampling"]
+    released = LINES["445cfa7"]["haloforge.sampling"]
     arguments = released.partition("sample_and_judge(session,")[2].partition(")")[0]
     assert arguments.startswith("policy,") and takes(SamplingJob, arguments)
 

@@ -117,7 +117,8 @@ class Run:
         left = left[: self.dies_after - len(there)] if stops else left
         rows = [Row(name, n, self.reward(name, n), policy=policy) for name, n in left]
         rows = [row._replace(logprob_sum=self.logprob_sum(cycle)) for row in rows]
-        write_samples(draw.folder, cycle, rows)
+        # A large cycle gets a few large shards, since many small ones are slow to write and read.
+        write_samples(draw.folder, cycle, rows, commit=max(7, len(rows) // 3))
         if ahead and cycle - 1 in self.meets:
             self.meets[cycle - 1].wait(10)
         if stops and self.hangs:

@@ -6,7 +6,6 @@ import numpy as np
 import pytest
 import torch
 from transformers import AutoConfig, AutoModelForCausalLM
-from trl.trainer.distillation_trainer import _chunked_divergence_loss
 
 from haloforge.legacy.training import objective_sum
 from haloforge.model.bases import Base
@@ -59,6 +58,9 @@ def ours(student, teacher, examples, objective, trees=False):
 
 
 def of_trl(student, teacher, rows, temperature):
+    # TRL imports vLLM. At the top of the file, that would delay every worker of pytest.
+    from trl.trainer.distillation_trainer import _chunked_divergence_loss
+
     pad = torch.nn.utils.rnn.pad_sequence
     ids, mask = (pad([torch.tensor(row[at]) for row in rows], batch_first=True) for at in (0, 1))
     own, other = (each.model(ids).last_hidden_state[:, :-1] for each in (student, teacher))
