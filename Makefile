@@ -94,16 +94,19 @@ study: sandbox
 WORKERS := 2
 PYTEST = $(BIN)/python -m pytest -n $(WORKERS) --dist loadfile --no-loadscope-reorder
 FILES = files=$$($(BIN)/python -m tests.tools.shares $(1)) && $(PYTEST) $$files
+# pytest's log capture visits every logger of torch and vLLM six times for each test. Without it, a
+# test that fails still shows its warnings, as part of standard error.
+TEST_OPTIONS := -m "not slow" -p no:logging
 
 test: $(TOOLS) sandbox model
-	$(call FILES,all e2e unit released) -m "not slow"
+	$(call FILES,all e2e unit released) $(TEST_OPTIONS)
 
 # What `test` leaves out of those folders, such as the killed pipeline with vLLM.
 test-slow: $(TOOLS) sandbox model
 	$(PYTEST) -m slow $$(grep -rlF mark.slow --include="test_*.py" tests/e2e tests/unit tests/released)
 
 test-quick: $(TOOLS) sandbox model
-	$(call FILES,quick) -m "not slow"
+	$(call FILES,quick) $(TEST_OPTIONS)
 
 # Tests of time-outs, signals and kills must not depend on the machine's load.
 test-busy: $(TOOLS) sandbox

@@ -7,7 +7,10 @@ import sys
 import pytest
 
 from haloforge.files.streams import has_ray
+from haloforge.sandbox import canaries
 from haloforge.tasks.suites import SUITES
+
+_trusted_sandboxes = set()
 
 
 class Clock:
@@ -36,6 +39,22 @@ def clock(monkeypatch):
 def no_waiting_for_the_disk(monkeypatch):
     """No test cuts the power. A closed descriptor is still an error."""
     monkeypatch.setattr(os, "fsync", os.fstat)
+
+
+@pytest.fixture(autouse=True)
+def one_self_test_for_equal_sandboxes(monkeypatch):
+    """Each verifier attacks its sandbox first, which takes half a second. Here the attacks run only
+    until one sandbox with the same configuration has blocked them all."""
+    attack = canaries.attack
+
+    def attack_once(sandbox, limits):
+        configuration = (sandbox.tier, sandbox.guards, sandbox.places)
+        breaches = [] if configuration in _trusted_sandboxes else attack(sandbox, limits)
+        if not breaches:
+            _trusted_sandboxes.add(configuration)
+        return breaches
+
+    monkeypatch.setattr(canaries, "attack", attack_once)
 
 
 @pytest.fixture(autouse=True)

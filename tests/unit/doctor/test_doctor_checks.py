@@ -322,8 +322,9 @@ def test_all_that_is_asked_for_is_looked_at():
 
 
 @pytest.mark.compiler
-def test_findings_name_their_check():
+def test_findings_name_their_check(tmp_path, monkeypatch):
     """The name that a check is known by, also where it fails, is that of what it finds."""
+    monkeypatch.setenv("HALOFORGE_CACHE", str(tmp_path))  # measuring a used cache takes seconds
     settings = load_settings(None, {"model": "nowhere"})
     for name, check in checks_of(settings, {"RAY_ADDRESS": "127.0.0.1:1"}).items():
         if name != "sandbox":  # slow, and looked at above

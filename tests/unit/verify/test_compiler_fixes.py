@@ -2,6 +2,7 @@
 
 import json
 from random import Random
+from unittest import TestCase
 
 import pytest
 
@@ -105,13 +106,13 @@ def test_a_run_in_which_fixes_could_have_no_effect_is_refused(setting, message):
         check_raft(load_settings(None, {"verify.compiler_fixes": True}, [setting]))
 
 
-def test_a_fix_that_cannot_be_tried_is_logged_and_keeps_the_verdict(verify, monkeypatch, caplog):
+def test_a_fix_that_cannot_be_tried_is_logged_and_keeps_the_verdict(verify, monkeypatch):
     def fail(*arguments):
         raise OSError("no space left on device")
 
     monkeypatch.setattr("haloforge.verify.verifier.fixed_by_compiler", fail)
-    verdict = verify("items[n]")
+    with TestCase().assertLogs("haloforge.verify.verifier", "WARNING") as logs:
+        verdict = verify("items[n]")
     assert (verdict["outcome"], verdict["fixed_code"]) == ("compile_error", None)
-    assert (
-        "problem p could not be tested" in caplog.text and "no space left on device" in caplog.text
-    )
+    [logged] = logs.output
+    assert "problem p could not be tested" in logged and "no space left on device" in logged
