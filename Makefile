@@ -94,7 +94,7 @@ study: sandbox
 WORKERS := 2
 PYTEST = $(BIN)/python -m pytest -n $(WORKERS) --dist loadfile --no-loadscope-reorder
 FILES = files=$$($(BIN)/python -m tests.tools.shares $(1)) && $(PYTEST) $$files
-# pytest's log capture visits every logger of torch and vLLM six times for each test.
+# Log capture is off, since it visits every logger of torch and vLLM six times for each test.
 TEST_OPTIONS := -m "not slow" -p no:logging
 
 test: $(TOOLS) sandbox model

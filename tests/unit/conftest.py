@@ -48,7 +48,7 @@ def one_self_test_for_equal_sandboxes(monkeypatch):
     attack = canaries.attack
 
     def attack_once(sandbox, limits):
-        configuration = (sandbox.tier, sandbox.guards, sandbox.places)
+        configuration = (sandbox.tier, sandbox._bubblewrap, sandbox.guards, sandbox.places)
         breaches = [] if configuration in _trusted_sandboxes else attack(sandbox, limits)
         if not breaches:
             _trusted_sandboxes.add(configuration)
