@@ -159,7 +159,7 @@ def test_its_samples_are_browsed(ended, browser):
         page = watched.page
         page.goto(f"{site}?source=samples")
         assert page.locator("table.samples tbody th").count() == 12
-        page.locator("table.samples tbody th a").first.click()
+        watched.follow(page.locator("table.samples tbody th a").first)
         assert page.locator("h1").inner_text().startswith("toy/")
         assert "prints the number" in page.locator("#prompt pre").inner_text()
         watched.check(site)

@@ -49,11 +49,13 @@ def wanted(picks):
     )
 
 
-def all_pages(page):
+def all_pages(watched):
     """The names on this page of the list and on those that follow."""
+    page = watched.page
+    following = page.get_by_role("link", name="Next", exact=True)
     found = Counter(listed(page)[1])
-    while page.get_by_role("link", name="Next", exact=True).count():
-        page.get_by_role("link", name="Next", exact=True).click()
+    while following.count():
+        watched.follow(following)
         found.update(listed(page)[1])
     return found
 
@@ -88,10 +90,10 @@ def test_each_filter_shows_what_it_says(
                 page.select_option(place, value)
             else:
                 page.fill(place, value)
-        page.get_by_role("button", name="Filter").click()
+        watched.follow(page.get_by_role("button", name="Filter"))
         expected = wanted(picks)
         assert listed(page)[0] == sum(expected.values()) > 0
-        assert all_pages(page) == expected
+        assert all_pages(watched) == expected
         watched.check(site)
 
 
@@ -110,8 +112,8 @@ def test_kept_is_what_was_trained_on(browser, site, run):
             ("no", wanted(lambda cycle, row: True) - trained),
         ):
             page.select_option("#kept", kept)
-            page.get_by_role("button", name="Filter").click()
-            assert all_pages(page) == expected
+            watched.follow(page.get_by_role("button", name="Filter"))
+            assert all_pages(watched) == expected
             page.goto(site)
         watched.check(site)
 
@@ -124,10 +126,10 @@ def test_outcomes_are_counted_and_lead_to_theirs(browser, site):
         section = page.locator("section.outcomes")
         told = section.locator("a").all_inner_texts()
         assert any(re.match(rf"passed {counts[1.0]}\b", text) for text in told)
-        section.get_by_text("wrong_answer").click()
+        watched.follow(section.get_by_text("wrong_answer"))
         assert listed(page)[0] == counts[0.7]
         assert set(page.locator("td.outcome").all_inner_texts()) == {"wrong_answer"}
-        section.get_by_text("wrong_answer").click()
+        watched.follow(section.get_by_text("wrong_answer"))
         assert listed(page)[0] == sum(counts.values()), "a second click takes it back"
         watched.check(site)
 
@@ -137,7 +139,7 @@ def test_samples_are_ordered_and_paged(browser, site):
         page = watched.page
         page.goto(f"{site}?source=samples")
         page.select_option("#sort", "-reward")
-        page.get_by_role("button", name="Filter").click()
+        watched.follow(page.get_by_role("button", name="Filter"))
         rewards = []
         pages = 0
         while True:
@@ -146,10 +148,10 @@ def test_samples_are_ordered_and_paged(browser, site):
             following = page.get_by_role("link", name="Next", exact=True)
             if not following.count():
                 break
-            following.click()
+            watched.follow(following)
         assert pages == 4 and len(rewards) == 2 * len(PROBLEMS) * SAMPLES
         assert rewards == sorted(rewards, reverse=True)
-        page.get_by_role("link", name="First").click()
+        watched.follow(page.get_by_role("link", name="First"))
         assert "1 to 50" in page.locator("caption").inner_text()
         watched.check(site)
 
@@ -160,7 +162,7 @@ def test_a_sample_is_told_whole(scheme: Scheme, browser: Browser, site: str) -> 
     with opened(browser, scheme) as watched:
         page = watched.page
         page.goto(f"{site}?cycle=2&source=samples&problem=sum%2Fall")
-        page.get_by_role("link", name="sum/all #3", exact=True).click()
+        watched.follow(page.get_by_role("link", name="sum/all #3", exact=True))
         assert page.locator("h1").inner_text() == "sum/all #3"
         assert (
             page.locator("#code pre").inner_text().strip()
@@ -178,11 +180,11 @@ def test_a_sample_is_told_whole(scheme: Scheme, browser: Browser, site: str) -> 
         facts = page.locator("#facts").inner_text()
         for part in ("policy 2", "gcc", "bubblewrap", "stop", "1 ms"):
             assert part in facts
-        page.get_by_role("link", name="Next").click()
+        watched.follow(page.get_by_role("link", name="Next"))
         assert page.locator("h1").inner_text() == "sum/all #4"
         assert "5 of 20" in page.locator("nav.steps").inner_text()
-        page.get_by_role("link", name="Previous").click()
-        page.get_by_role("link", name="List").click()
+        watched.follow(page.get_by_role("link", name="Previous"))
+        watched.follow(page.get_by_role("link", name="List"))
         assert listed(page)[0] == SAMPLES, "the filter is still there"
         watched.check(site)
 
@@ -209,7 +211,7 @@ def test_the_same_problem_side_by_side_and_where_a_sample_went(browser, site, ru
         rank = next(row["rank"] for row in own if row["sample_id"] == first["sample_id"])
         assert lineage[3] == f"trained on in cycle 1 rank {rank + 1}, gave cycle_1_final"
         assert lineage[4] == f"trained on in cycle 2 rank {first['rank'] + 1}, gave cycle_2_final"
-        page.get_by_role("link", name="cycle 2", exact=True).click()
+        watched.follow(page.get_by_role("link", name="cycle 2", exact=True))
         assert listed(page)[0] == SAMPLES
         watched.check(site)
 
@@ -230,7 +232,7 @@ def test_a_run_that_goes_on_grows_on_the_page(browser, tmp_path):
 
         assert wait_until(grown, 30)
         page.select_option("#cycle", "3")
-        page.get_by_role("button", name="Filter").click()
+        watched.follow(page.get_by_role("button", name="Filter"))
         assert listed(page)[0] == 5
         watched.check(site)
 
@@ -305,7 +307,7 @@ def test_a_token_in_a_real_browser(browser, run):
         assert len(watched.logged) == 1 and "401" in watched.logged.pop()
         page.goto(address)
         assert page.url == site, "the token is not in the address any more"
-        page.get_by_role("link", name="Next").click()
+        watched.follow(page.get_by_role("link", name="Next"))
         assert listed(page)[1]
         assert page.evaluate("document.cookie") == ""
         watched.check(site)
@@ -341,3 +343,17 @@ def test_watching_a_page_tells_its_faults(browser):
         assert "e1" in told and "e2" in told and watched.failed == [image]
         with pytest.raises(AssertionError):
             watched.check("http://127.0.0.1/")
+
+
+def test_following_a_link_waits_for_the_whole_page(browser, site):
+    """On a busy machine a page arrives in pieces, as it does on this slow connection."""
+    slow = {"offline": False, "latency": 0, "downloadThroughput": 20_000, "uploadThroughput": -1}
+    with opened(browser) as watched:
+        page = watched.page
+        page.goto(f"{site}?source=samples")
+        devtools = page.context.new_cdp_session(page)
+        devtools.send("Network.enable")
+        devtools.send("Network.emulateNetworkConditions", slow)
+        watched.follow(page.get_by_role("link", name="Next", exact=True))
+        assert page.locator("td.reward").count() == 50
+        assert "51 to 100" in page.locator("caption").inner_text()

@@ -29,7 +29,7 @@ def test_it_is_shown_and_does_nothing(name, scheme, browser, site):
         page = watched.page
         page.goto(site)
         assert page.locator("table.samples tbody tr").count() == len(NAMES), "no row broke out"
-        page.locator("table.samples tbody th a").nth(number).click()
+        watched.follow(page.locator("table.samples tbody th a").nth(number))
         page.locator("#answer summary").click()
         page.wait_for_timeout(200)  # for what would come later
         assert page.evaluate("window.ran") is None
@@ -61,7 +61,7 @@ def test_a_huge_answer_is_cut_and_there_as_plain_text(browser, site):
     with opened(browser) as watched:
         page = watched.page
         page.goto(site)
-        page.locator("table.samples tbody th a").nth(NAMES.index("huge")).click()
+        watched.follow(page.locator("table.samples tbody th a").nth(NAMES.index("huge")))
         page.locator("#answer summary").click()
         shown = page.locator("#answer pre").inner_text()
         assert 199_000 < len(shown) < 201_000
@@ -79,7 +79,7 @@ def test_what_is_no_text_is_told_and_kept(browser, site):
     with opened(browser) as watched:
         page = watched.page
         page.goto(site)
-        page.locator("table.samples tbody th a").nth(NAMES.index("bytes")).click()
+        watched.follow(page.locator("table.samples tbody th a").nth(NAMES.index("bytes")))
         told = page.locator("p.faults").inner_text()
         assert told.startswith("Not valid UTF-8: completion, diagnostics.")
         assert "�� bad �(" in page.locator("#diagnostics pre").inner_text()

@@ -36,6 +36,14 @@ class Watched:
     asked: list[str] = field(default_factory=list)
     """The address of each request."""
 
+    def follow(self, target):
+        """Clicks a link or a button, and waits until the page that it opens has loaded.
+
+        A click alone returns when that page begins to arrive, so a test could read half of it.
+        """
+        with self.page.expect_navigation(wait_until="load"):
+            target.click()
+
     def check(self, origin):
         """Nothing was logged, nothing failed, and nothing but `origin` was asked."""
         assert self.logged == []
