@@ -7,7 +7,7 @@ engine). `pool.py` starts and controls the actors, and `settings.py` has their s
 The other files are grouped as follows:
 - Engines: `vllm_*.py`, `transformers_engine.py`, and `cpu/` for vLLM on CPUs.
 - Parts of the actor: `in_flight.py`, `restart.py` and `lifetime.py`.
-- Loading a policy: `policy_swap.py` and `merged_weights.py`.
+- Loading a policy: `policy_swap.py`, `merged_weights.py`, and `gpt_oss.py` for that model.
 - Sampling: `thinking.py`, `partial.py`, `seeded_sampling.py`, `budget.py`, `single_completion.py`.
 - Episodes: `admission.py`, `tool_turns.py`, `parsers.py` and `custom_environment.py`.
 """

@@ -33,6 +33,7 @@ from haloforge.rollout.engine import (
     block_is_open,
     marks_reasoning_with_special_tokens,
 )
+from haloforge.rollout.gpt_oss import GPT_OSS_VARIABLE
 from haloforge.rollout.lifetime import BIND_VARIABLE
 from haloforge.rollout.merged_weights import weights_of
 from haloforge.rollout.policy_swap import layers_outside, merges_in_memory
@@ -68,8 +69,10 @@ class VllmEngine(Engine):
         else:
             prepare_process(cores=None, keep_pinned=_keeps_pinned(spec))
         kwargs = engine_arguments(spec, on_cpu)
+        config = text_values(spec.base.path)
+        if config.get("model_type") == "gpt_oss":
+            os.environ[GPT_OSS_VARIABLE] = "1"
         if on_cpu:
-            config = text_values(spec.base.path)
             require_cpu_kernels(
                 config, kwargs["dtype"], spec.lora_rank > 0, _ADVICE_TO_USE_TRANSFORMERS
             )

@@ -12,6 +12,7 @@ from tests.tools.cli_reference import COMMAND, PAGE, commands, current_page, mar
 INTERNAL = {
     *("HALOFORGE_BIND_ENGINE", "HALOFORGE_CPU_ENGINE", "HALOFORGE_NODE", "HALOFORGE_TEMP"),
     *("HALOFORGE_CASES", "HALOFORGE_END", "HALOFORGE_LIBRARIES", "HALOFORGE_MODULES"),
+    "HALOFORGE_GPT_OSS",
     "HALOFORGE_PROTOCOL",  # a Python constant, and not a variable
 }
 
