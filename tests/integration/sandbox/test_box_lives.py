@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import shlex
 import signal
 import subprocess
 import sys
@@ -175,11 +176,10 @@ def test_nor_that_of_a_box_that_waits_for_another(box, known):
 
 
 def test_nor_that_of_processes_one_after_the_other(box):
-    """As a compiler's, which live longer than the time between two looks: what each waited is seen
-    while it lives.
-    """
-    counting = "i=0; while [ $i -lt 150000 ]; do i=$((i+1)); done"
-    steps = f"for step in 1 2 3; do /bin/sh -c '{counting}' || exit 1; done; echo done"
+    """Like a compiler's processes, these outlive several checks, so their waiting is seen. Each
+    uses a fixed CPU time, because a fixed amount of work would end too soon on a fast CPU."""
+    step = shlex.join([*PYTHON, "-c", "import time\nwhile time.process_time() < 0.3: pass"])
+    steps = f"for step in 1 2 3; do {step} || exit 1; done; echo done"
     with one_busy_core(box):
         alone = box.run(["/bin/sh", "-c", steps], {}, b"", replace(MANY, wall_s=60))
         limits = replace(MANY, wall_s=alone.cpu_ms / 1000 * 1.8)
