@@ -178,7 +178,7 @@ def test_nor_that_of_a_box_that_waits_for_another(box, known):
 def test_nor_that_of_processes_one_after_the_other(box):
     """Like a compiler's processes, these outlive several checks, so their waiting is seen. Each
     uses a fixed CPU time, because a fixed amount of work would end too soon on a fast CPU."""
-    step = shlex.join([*PYTHON, "-c", "import time\nwhile time.process_time() < 0.3: pass"])
+    step = shlex.join([*PYTHON, "-c", COMPUTE])
     steps = f"for step in 1 2 3; do {step} || exit 1; done; echo done"
     with one_busy_core(box):
         alone = box.run(["/bin/sh", "-c", steps], {}, b"", replace(MANY, wall_s=60))
