@@ -23,8 +23,10 @@ from haloforge.plan.fit import plan
 from haloforge.plan.table import plan_json
 from haloforge.runtime.sampling.source import SamplingJob
 from tests.support.paths import ROOT
-from tests.support.releases import RELEASES, recorded
+from tests.support.releases import FOLDER, recorded
+from tests.support.releases import RELEASES as ALL_RELEASES
 
+RELEASES = [release for release in ALL_RELEASES if (FOLDER / release / "names.txt").is_file()]
 LINES = {
     release: {line.split()[0]: line for line in recorded(release, "names.txt")}
     for release in RELEASES

@@ -72,6 +72,14 @@ def test_samples_are_those_that_the_release_printed(run, capsys):
     assert last["sample_id"] in pages.sample_page(MultiDict(key))
 
 
+@pytest.mark.parametrize("run", ["fixes"], indirect=True)
+def test_the_fixed_code_of_the_sixth_release_is_read(run):
+    verdicts = [row.verdict for row in read_judged(run / "cycle_1")]
+    fixed = [verdict for verdict in verdicts if verdict["fixed_code"]]
+    assert fixed and {verdict["outcome"] for verdict in fixed} == {"compile_error"}
+    assert all("at as usize" in verdict["fixed_code"] for verdict in fixed)
+
+
 def test_the_report_has_the_figures_of_the_release(run):
     [record], found = json.loads((run / STATISTICS).read_text()), gather(run)
     assert found.cycles[0].counts.outcomes == record["selection"]["outcomes"]

@@ -4,7 +4,7 @@ import shutil
 
 from tests.support.paths import ROOT
 
-RELEASES = ("445cfa7", "68552e3f", "1e24dd42", "8f5d8d83", "ff6980c5")
+RELEASES = ("445cfa7", "68552e3f", "1e24dd42", "8f5d8d83", "ff6980c5", "c55f45b6")
 FOLDER = ROOT / "tests" / "released"
 PLACEHOLDER = "RELEASED"
 """Stands for the folder in which the runs were made."""
@@ -56,11 +56,22 @@ FORMAT_5_RUNS = {
 """The settings of the RAFT runs of ff6980c5. Each was killed in its second cycle. Their model
 prints 1, which is right, or 2. `partial` has judged samples in its queue. `long` has the default
 lengths of that release, which left out one problem."""
+FORMAT_6_RUNS = {
+    "fixes": ("verify.compiler_fixes=true", "verify.cache=false"),
+    "batches": (
+        *("raft.objective=grpo", "raft.problems_per_cycle=2"),
+        *("train.schedule=constant", "verify.cache=false"),
+    ),
+}
+"""The settings of the RAFT runs of c55f45b6. Each was killed in its second cycle. Their model
+writes a Rust program that prints 2, or one that prints 1 once the compiler has fixed it. So the
+verdicts of `fixes` have `fixed_code`."""
 RELEASE_OF_RUN = {
     **dict.fromkeys(RUNS, "68552e3f"),
     **dict.fromkeys(STOPPED_RUNS, "1e24dd42"),
     **dict.fromkeys(FORMAT_4_RUNS, "8f5d8d83"),
     **dict.fromkeys(FORMAT_5_RUNS, "ff6980c5"),
+    **dict.fromkeys(FORMAT_6_RUNS, "c55f45b6"),
 }
 _LENGTHS = ("rollout.max_tokens=8", "rollout.max_model_len=512")
 _SETTINGS = (
@@ -80,7 +91,7 @@ def raft_command(folder, name, cycles):
     words += ["--prompts", folder / f"{problems}.jsonl"]
     words += ["--cycles", cycles, "--samples-per-prompt", samples]
     lengths = () if name == "long" else _LENGTHS
-    of_run = (RUNS | STOPPED_RUNS | FORMAT_4_RUNS | FORMAT_5_RUNS)[name]
+    of_run = (RUNS | STOPPED_RUNS | FORMAT_4_RUNS | FORMAT_5_RUNS | FORMAT_6_RUNS)[name]
     for setting in (*_SETTINGS, *lengths, *of_run):
         words += ["--set", setting.format(folder)]
     return [*map(str, words)]
@@ -92,5 +103,15 @@ def sft_command(folder):
     words = ["sft", "train", "--model", folder / "base", "--output", folder / "sft"]
     words += ["--data", folder / "sft.jsonl"]
     for setting in _SETTINGS:
+        words += ["--set", setting]
+    return [*map(str, words)]
+
+
+def pipeline_command(folder):
+    """The arguments of the pipeline of c55f45b6, which was killed in the second of two cycles."""
+    words = ["pipeline", "--model", folder / "base", "--output", folder / "pipeline"]
+    data = f"sft.data={folder}/sft.jsonl", f"benchmark.prompts={folder}/test.jsonl"
+    raft = f"raft.prompts={folder}/batches.jsonl", "raft.cycles=2", "raft.samples_per_prompt=16"
+    for setting in (*_SETTINGS, *_LENGTHS, *data, *raft, "verify.cache=false"):
         words += ["--set", setting]
     return [*map(str, words)]

@@ -13,8 +13,10 @@ from tests.support.builders.toy import digests
 from tests.support.partial import checked_samples, samples_in
 from tests.support.releases import (
     FORMAT_4_RUNS,
+    FORMAT_6_RUNS,
     RUNS,
     STOPPED_RUNS,
+    pipeline_command,
     raft_command,
     restore,
     sft_command,
@@ -142,3 +144,31 @@ def test_runs_of_the_fifth_release_keep_its_default_lengths(tmp_path, here):
     assert [record["selection"]["samples"] for record in records] == [64, 64]
     done = here(*sft_command(tmp_path))
     assert done.returncode == 0 and "already exists" in done.stderr, done.stderr
+
+
+def dropout_of(adapter):
+    return json.loads((adapter / "haloforge.json").read_text())["config"]["train"]["lora"]["dropout"]
+
+
+@pytest.mark.parametrize("name", FORMAT_6_RUNS)
+def test_a_run_of_the_sixth_release_resumes_with_its_dropout(tmp_path, here, name):
+    run = restore("c55f45b6", tmp_path) / name
+    [released] = json.loads((run / STATISTICS).read_text())
+    first, second = resume(here, run, raft_command(tmp_path, name, 2))
+    for field in ("policy", "selection", "training"):
+        assert first[field] == released[field]
+    assert dropout_of(run / "cycle_2_final") == 0.05
+    if name == "fixes":
+        assert first["selection"]["taught"] == second["selection"]["taught"] == 2
+    else:  # the optimizer continues from the stored state
+        assert json.loads((run / "cycle_2/optimizer/index.json").read_text())["steps"] == 2
+
+
+def test_a_pipeline_of_the_sixth_release_resumes(tmp_path, here):
+    run = restore("c55f45b6", tmp_path) / "pipeline"
+    before = digests(run / "sft") | digests(run / "raft")
+    done = here(*pipeline_command(tmp_path))
+    assert done.returncode == 0, done.stderr
+    assert before.items() <= (digests(run / "sft") | digests(run / "raft")).items()
+    assert dropout_of(run / "raft/cycle_2_final") == 0.05
+    assert [*json.loads((run / "summary.json").read_text())["models"]] == ["base", "sft", "raft"]

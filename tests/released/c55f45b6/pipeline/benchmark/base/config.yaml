@@ -1,0 +1,244 @@
+model: RELEASED/base
+system: null
+language: null
+seed: 0
+output: RELEASED/pipeline
+ray:
+  address: null
+  num_cpus: null
+  object_store_mb: 512
+  compute_resource: null
+  scales_to: null
+  wait_s: 900.0
+  same_versions: true
+  check_memory: true
+rollout:
+  engine: transformers
+  engines: null
+  tensor_parallel: 1
+  placement: auto
+  policy_swap: auto
+  max_num_seqs: null
+  max_model_len: 512
+  kv_cache_gb: null
+  dtype: float32
+  temperature: 0.7
+  top_p: 1.0
+  top_k: 0
+  max_tokens: 8
+  thinking_tokens: null
+  stop_at_fence: true
+  logprobs: false
+  start_timeout_s: 600.0
+  max_restarts: 3
+  check_policy: true
+  upcast_on_cpu: true
+  seeded: false
+  max_turns: 1
+  environment: null
+  command_timeout_s: 60.0
+  observation_chars: 4000
+  workspace_mb: 256
+  episodes_per_verifier: 16
+  engine_kwargs: {}
+  tool_protocol: code_blocks
+verify:
+  verifier: auto
+  python: null
+  path: null
+  actors: null
+  min_actors: null
+  max_actors: null
+  resource: null
+  compile_wall_s: 10.0
+  compile_memory_mb: 2048
+  run_wall_s: 5.0
+  run_cpu_s: null
+  run_memory_mb: 512
+  processes: 32
+  output_kb: 1024
+  file_mb: 64
+  files: null
+  cache: false
+  raw: false
+  unsafe_no_sandbox: false
+  languages: []
+  environment: null
+  compiler_fixes: false
+train:
+  epochs: 1.0
+  batch_size: null
+  micro_batch_size: null
+  micro_batch_tokens: null
+  learning_rate: 0.0002
+  schedule: cosine
+  warmup_ratio: 0.03
+  max_length: 2048
+  thoughts: true
+  weight_decay: 0.0
+  max_grad_norm: 1.0
+  dtype: fp32
+  zero_stage: 0
+  cpu_offload: false
+  gradient_checkpointing: null
+  load_in_4bit: false
+  deepspeed: null
+  workers: 1
+  eval_steps: null
+  patience: null
+  save_steps: 100
+  save_total_limit: 2
+  checkpoints: null
+  max_restarts: 3
+  seed: 0
+  use_lora: true
+  lora:
+    rank: 1
+    alpha: 32.0
+    dropout: 0.05
+    target_modules:
+    - q_proj
+  adam_beta1: 0.9
+  adam_beta2: 0.999
+  adam_epsilon: null
+  prefix_group_size: 1
+  save_minutes: 5.0
+sft:
+  data: RELEASED/sft.jsonl
+  difficulty: []
+  limit: null
+  validation: null
+  output: models/sft
+  epochs: null
+  learning_rate: null
+  filter_overlong_prompts: true
+raft:
+  objective: raft
+  limit: null
+  difficulty: []
+  exclude: null
+  prompts: RELEASED/batches.jsonl
+  checkpoint: null
+  output: models/raft
+  cycles: 2
+  samples_per_prompt: 16
+  adaptive: false
+  budget: null
+  attempts: 1
+  overlap: false
+  reward_threshold: null
+  keep_top_percent: 0.5
+  drop_solved_by_all: false
+  drop_solved_by_none: false
+  max_per_problem: null
+  max_train_samples: null
+  min_samples: 1
+  train_on: cycle
+  curriculum: none
+  curriculum_bounds:
+  - 0.1
+  - 0.9
+  curriculum_rest: 2
+  history: null
+  temperature: null
+  temperature_in_loss: false
+  epochs: null
+  learning_rate: 5.0e-05
+  learning_rate_decay: 0.85
+  min_learning_rate: 1.0e-06
+  eval_prompts: null
+  eval_samples: 4
+  patience: null
+  problems_per_cycle: null
+  steps_per_cycle: 1
+  eval_every: 1
+  keep_adapters: null
+  teacher: null
+  teacher_model: null
+  teacher_samples: 4
+  use_references: false
+  distill_reward_weight: 0.0
+  filter_overlong_prompts: false
+  epsilon_low: null
+  epsilon_high: null
+  kl_coef: 0.0
+  overlong_buffer: null
+  overlong_penalty: 1.0
+  train_on_truncated: false
+  max_refills: 0
+  prefix_group_size: 1
+  partial_credit: 0.0
+  max_staleness: 0
+benchmark:
+  limit: null
+  difficulty: []
+  exclude: null
+  prompts: RELEASED/test.jsonl
+  protocol: official
+  samples: 10
+  attempts: 1
+  k:
+  - 1
+  - 5
+  - 10
+  temperature: null
+  resamples: 100
+  raw: true
+  prompt_style: auto
+  data_dir: null
+  from_date: null
+  to_date: null
+  served_model: null
+  max_tokens: null
+  extra_prompts: []
+serve:
+  models: []
+  host: 127.0.0.1
+  port: 8000
+  require_key: false
+  min_replicas: 1
+  max_replicas: 1
+  target_ongoing_requests: null
+  upscale_delay_s: 30.0
+  downscale_delay_s: 600.0
+  max_adapters: 16
+  max_loras: 4
+  max_lora_rank: null
+  tool_parser: null
+  verified_samples: 0
+  verified_wall_s: 300.0
+  verified_kb: 1024
+  allow_origins: []
+  allow_hosts: []
+plan:
+  nodes: 1
+  gpus_per_node: 0
+  gpu_memory_gb: 79.0
+  cpus_per_node: null
+  node_memory_gb: null
+  disk_gb: null
+  verifier_nodes: 0
+  verifier_cpus: 16
+  verifier_memory_gb: null
+  architecture: null
+  engine_tokens_per_s: null
+  trainer_tokens_per_s: null
+  programs_per_s: null
+  answer_tokens: null
+generate: {}
+observe:
+  enabled: true
+  every_s: 10.0
+  log_level: info
+  report_s: 120.0
+  trackers:
+  - tensorboard
+  project: haloforge
+chat_template_kwargs: {}
+sql:
+  schema_format: create
+  example_values: 0
+  matched_values: 0
+  normalize_references: false
+  schema_linking: false
+control: false
