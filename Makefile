@@ -129,10 +129,11 @@ test-families: $(TOOLS) sandbox
 test-real-model: $(TOOLS) sandbox model servers
 	$(BIN)/python -m pytest tests/real_model
 
-# Trains, samples and swaps on this machine's GPUs, and tells what held: some minutes. It installs
-# nothing: `make venv STACK=gpu` comes first.
+# Tests and times the basic pipeline on this machine's GPUs, and writes runs/gpu-proof/proof.json:
+# about 15 minutes. `make venv STACK=gpu` comes first.
 test-gpu:
-	$(BIN)/halo-forge doctor --run
+	@sh cluster/bubblewrap.sh $(VENV)
+	$(BIN)/python -m haloforge.recipes.gpu_proof
 
 # Submits the shipped GPU files as jobs to Ray nodes with pretend GPUs on this machine.
 test-gpu-cluster: $(TOOLS) sandbox

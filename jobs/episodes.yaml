@@ -17,7 +17,6 @@ train:
   warmup_ratio: 0
   lora:
     rank: 32
-    dropout: 0
 raft:
   prompts: data/bugs.jsonl
   output: models/episodes

@@ -24,7 +24,6 @@ train:
   adam_beta2: 0.95
   lora:
     rank: 32
-    dropout: 0
 raft:
   prompts: data/deepcoder.jsonl
   output: models/grpo

@@ -10,8 +10,6 @@ verify:
   run_wall_s: 2
 train:
   learning_rate: 3.0e-4
-  lora:
-    dropout: 0  # drawing the masks takes a third of a training step on a CPU
   max_length: 768
 sft:
   data: starter

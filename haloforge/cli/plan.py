@@ -25,7 +25,8 @@ from haloforge.console.output import json_option, show
     "--rates-from",
     "measured",
     type=LOCAL,
-    help="The folder of a finished RAFT run. Its measured speed is used to estimate the time.",
+    help="The folder of a finished RAFT run, or the file that make test-gpu wrote. Its measured "
+    "speed is used to estimate the time.",
 )
 @json_option
 @config_and_set_options

@@ -56,7 +56,9 @@ def prove_cycle(settings: Settings) -> list[Finding]:
     with suppress(StepFailedError), ExitStack() as stack:
         folder = stack.enter_context(TemporaryDirectory(prefix="haloforge-doctor-"))
         with steps.step("Ray"):
-            session = stack.enter_context(Session(settings.model_copy(update=changes)))
+            # Any run may have to take turns, so that is tested even if the GPU has room.
+            turns = Session(settings.model_copy(update=changes), may_stay=False)
+            session = stack.enter_context(turns)
         # Without a name, the policy is the model that the settings configure.
         policy = session.policy(None)
         _start_engines(steps, session, policy)

@@ -29,13 +29,14 @@ from haloforge.model.bases import resolve_base
 from haloforge.model.precision import cpu_has_bf16
 from haloforge.system.process import gpu_trainer_variables
 from haloforge.tasks.sft import read_sft
-from haloforge.train.attention import may_attend_in_blocks
-from haloforge.train.batching import FlatBatch
+from haloforge.train.batching import FlatBatch, sequence_tokens
 from haloforge.train.estimate import trainer_memory
 from haloforge.train.examples import encode_rows
-from haloforge.train.loss import supports_packed_rows, supports_prefix_trees, token_loss_sum
+from haloforge.train.loss import token_loss_sum
 from haloforge.train.model import model_size
+from haloforge.train.output_layer import chunk_tokens
 from haloforge.train.plan import StepPlan
+from haloforge.train.resident_policy import ResidentPolicy
 from haloforge.train.settings import TrainSettings
 
 _NUM_STEPS = 6
@@ -47,6 +48,7 @@ _TIMEOUT_S = 240.0
 _MAX_ROUNDING = {"bf16": 0.02, "fp32": 1e-4}
 # Memory use may exceed the estimate by this factor, because the estimate leaves out libraries.
 _MEMORY_MARGIN = 1.2
+_ATTENTION = {"varlen": "in one call", "blocks": "in blocks", "masks": "with dense masks"}
 
 
 def prove_training(settings: Settings) -> list[Finding]:
@@ -120,26 +122,22 @@ def _train(
     with checks.step("collectives") as notes:
         notes.append(_check_collectives(rank, num_workers, rendezvous, gpu))
 
-    from haloforge.train.engine import optimizer_step, start_engine
+    from haloforge.train.engine import optimizer_step
 
     # Read one batch of the built-in starter data, and take this worker's only micro-batch of it.
     conversations = read_sft("starter", limit=settings.batch_for())
     messages = ({"messages": list(row)} for row in conversations)
     examples, _ = encode_rows(messages, base, settings.max_length)
     plan = StepPlan(examples.lengths(), settings.batch_for(), epochs=1, seed=settings.seed)
-    (sequences,) = plan.micro_batches(0, num_workers, settings)[rank]
     num_trained = examples.trained_tokens(plan.rows(0))
     with checks.step("model") as notes:
-        engine = start_engine(base, None, settings)
+        policy = ResidentPolicy(base, None, settings, {}, examples.row(0)[0].tolist())
+        engine = policy.engine
         attention = engine.module.config._attn_implementation
         notes.append(f"{base.name} in {settings.dtype}, {attention} attention")
+    (sequences,) = policy.batching.micro_batches(examples, plan, 0, num_workers, settings)[rank]
     with checks.step("packing") as notes:
-        if supports_packed_rows(engine):
-            notes.append(_check_packing(engine, examples, settings.dtype))
-        else:
-            # Packed rows would influence each other, as they do in a model with recurrent layers.
-            sequences = [[row] for sequence in sequences for row in sequence]
-            notes.append("this model's rows cannot be packed, so each is a sequence of its own")
+        notes.append(_check_packing(policy, examples, settings.dtype))
     losses = list[float]()
     start = time.perf_counter()
     with checks.step("steps") as notes:
@@ -159,11 +157,13 @@ def _train(
     if not gpu:
         return
     with checks.step("memory") as notes:
-        lengths = [sum(int(examples.length[row]) for row in sequence) for sequence in sequences]
+        lengths = [sequence_tokens(examples, sequence) for sequence in sequences]
         num_predicted = examples.trained_tokens([row for sequence in sequences for row in sequence])
         size = model_size(AutoConfig.from_pretrained(base), None, settings)
         padded_tokens = len(lengths) * max(lengths)
         bytes_by_item = trainer_memory(size, settings, num_workers, padded_tokens, num_predicted)
+        # With much free memory, all logits of so few rows are in one chunk.
+        bytes_by_item["logits"] *= max(1, num_predicted / chunk_tokens(size.vocabulary))
         estimated = sum(bytes_by_item.values()) / 2**30
         used = torch.cuda.max_memory_allocated() / 2**30
         notes.append(f"{used:.2f} GB used, {estimated:.2f} estimated")
@@ -193,31 +193,25 @@ def _check_collectives(rank: int, num_workers: int, rendezvous: Path, gpu: bool)
     return f"{backend} over {num_workers} x {device}"
 
 
-def _check_packing(engine: Any, examples: Any, dtype: str) -> str:
-    """Checks that rows have the same loss packed as they have separately.
-
-    Returns a note with the relative difference, and fails the step if that is too large.
-    """
-    token_ids = examples.row(0)[0].tolist()
-    attention_kind = "with dense masks"
-    rows = [0, 1, 2]  # `[rows]` packs these rows into one sequence.
+def _check_packing(policy: ResidentPolicy, examples: Any, dtype: str) -> str:
+    """Checks that rows have the same loss in each layout that the trainer may use as they have
+    separately. Returns a note with the relative difference, and fails the step if that is too
+    large."""
+    batching = policy.batching
+    rows = [0, 1, 2]
+    layouts = [[rows]] if batching.packs else []
+    if batching.block_tokens:
+        layouts.append(FlatBatch([rows], block_tokens=64))
+        layouts.append(FlatBatch([rows], batching.block_tokens, batching.varlen))
+    if not layouts:  # Rows would influence each other, as in a model with recurrent layers.
+        return "this model's rows cannot be packed, so each is a sequence of its own"
+    engine = policy.engine
     with torch.no_grad():
         engine.eval()
-        packed_loss = float(token_loss_sum(engine, examples, [rows]))
         separate_loss = sum(float(token_loss_sum(engine, examples, [[row]])) for row in rows)
-        block_loss = packed_loss
-        # Long rows may compute attention block by block instead of with a dense mask. Test that too
-        # if the model supports it, which `supports_prefix_trees` finds out with a probe.
-        if may_attend_in_blocks(engine.module.config) and supports_prefix_trees(
-            engine, token_ids, in_blocks=True
-        ):
-            engine.eval()
-            block_loss = float(token_loss_sum(engine, examples, FlatBatch([rows], block_tokens=64)))
-            attention_kind = "in blocks"
+        losses = [float(token_loss_sum(engine, examples, layout)) for layout in layouts]
         engine.train()
-    difference = (
-        max(abs(packed_loss - separate_loss), abs(block_loss - separate_loss)) / separate_loss
-    )
+    difference = max(abs(loss - separate_loss) for loss in losses) / separate_loss
     note = f"the losses of packed and of separate rows differ by {difference:.1e} (relative)"
     require(difference < _MAX_ROUNDING[dtype], f"{note}, which is more than rounding can explain")
-    return f"{note}; long rows attend {attention_kind}"
+    return f"{note}; long rows attend {_ATTENTION[batching.attention]}"

@@ -2,6 +2,6 @@
 
 Read `fit.py` first. It combines the model's architecture (`shape`), the placement on nodes
 (`nodes`), the memory estimates (`memory` for GPUs, `host_memory`, `memory_fit`) and the time
-estimates (`hours`, `datasheet`) into a plan, which `table` formats. Real runs use the same
+estimates (`rates`, `datasheet`, `hours`) into a plan, which `table` formats. Real runs use the same
 estimates to check their memory and to configure vLLM (`engine_limits`).
 """

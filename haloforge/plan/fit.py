@@ -12,7 +12,7 @@ from haloforge.config import Settings
 from haloforge.errors import InputError, ResourceError
 from haloforge.plan.datasheet import with_computed
 from haloforge.plan.host_memory import disk, offloaded_to_disk
-from haloforge.plan.hours import Rates, Stage, cycle_samples, rates_of, stages_of
+from haloforge.plan.hours import Stage, cycle_samples, rates_of, stages_of
 from haloforge.plan.memory import GB, Items
 from haloforge.plan.memory_fit import Memory, listed, memory_of, worth_persisting
 from haloforge.plan.nodes import (
@@ -24,8 +24,11 @@ from haloforge.plan.nodes import (
     placement_for,
     seat,
     seat_verifiers,
+    smallest_gpu_gb,
 )
+from haloforge.plan.rates import Rates
 from haloforge.plan.shape import Shape, shape_of, teacher_shape
+from haloforge.plan.staying import staying_if_both_fit
 from haloforge.system.placement import Fleet, Placement
 
 
@@ -62,8 +65,8 @@ class Plan:
 def plan(settings: Settings, measured: Path | None = None) -> Plan:
     """Returns the plan for the machines that `settings.plan` describes.
 
-    If `measured` names the folder of a RAFT run, the plan uses that run's throughput. Raises the
-    same errors as `plan_on`.
+    `measured` is the folder of a RAFT run or the file of `make test-gpu`, whose speeds the plan
+    then uses. Raises the same errors as `plan_on`.
     """
     return plan_on(nodes_of(settings.plan), settings, measured)
 
@@ -79,7 +82,8 @@ def plan_on(nodes: list[Node], settings: Settings, measured: Path | None = None)
     verifier_pool = fleet_of(nodes, settings.verify, settings.raft.trains_while_verifying)
     seat_verifiers(seats, verifier_pool, settings.verify)
     policy_shape = shape_of(settings)
-    if worth_persisting(policy_shape, seats, placement, settings):
+    placement = staying_if_both_fit(policy_shape, settings, placement, smallest_gpu_gb(seats))
+    if not placement.short_cycles and worth_persisting(policy_shape, seats, placement, settings):
         placement = placement.with_persistent_trainers()
     memory = memory_of(policy_shape, seats, placement, settings)
     # Speeds that are neither given nor measured are computed from the GPU's data sheet.

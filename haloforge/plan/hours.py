@@ -10,23 +10,16 @@ problems, and an optional control, which continues SFT for as long as RAFT took.
 the numbers of engines and trainers. An episode is a sample that uses tools over several turns.
 """
 
-import json
 from dataclasses import dataclass, replace
 from math import ceil, exp
 from pathlib import Path
 from statistics import NormalDist
-from typing import Any
-
-import yaml
 
 from haloforge.config import Settings
-from haloforge.errors import InputError
-from haloforge.plan.nodes import placement_for
+from haloforge.plan.rates import Rates, measured_rates, rates_of_proof
 from haloforge.rollout.budget import read_budget
 from haloforge.rollout.settings import sampling_of
-from haloforge.store.layout import CONFIG, ENVIRONMENT, LOGS, STATISTICS
-from haloforge.store.run import read_record
-from haloforge.system.placement import Cluster, Placement
+from haloforge.system.placement import Placement
 from haloforge.tasks.benchmark_problems import (
     extra_settings,
     problems_to_measure,
@@ -43,35 +36,6 @@ _HOUR = 3600
 # Sample lengths are assumed to be log-normal with this sigma, so that one sample in a hundred has
 # five times the mean length.
 _LENGTH_SIGMA = 0.9
-_ASSUMED_CPUS = 1024  # This CPU count is assumed for a run that did not record its hardware.
-
-
-@dataclass(frozen=True)
-class Rates:
-    """The throughput figures from which hours are estimated. A rate of None is unknown."""
-
-    engine: float | None
-    """The tokens per second that one engine generates."""
-    trainer: float | None
-    """The tokens per second that one trainer trains on."""
-    programs: float | None
-    """The programs per second that one CPU judges."""
-    answer_tokens: float
-    """The mean length of a completion, in tokens."""
-    kept: float | None = None
-    """The fraction of a cycle's samples that are trained on. None means all that the settings
-    allow."""
-    source: str | None = None
-    """The folder of the run in which the rates were measured, if any."""
-    computed: tuple[str, ...] = ()
-    """The names of the rates that were computed from a GPU's data sheet."""
-    min_step_s: float = 0.0
-    """The minimum seconds of an optimizer step, however few tokens it has."""
-    turns: int = 1
-    """The maximum turns per episode. Each turn runs one program, and the final verdict runs one
-    more."""
-    token_s: float = 0.0
-    """The seconds per token when an engine generates only one sample, or 0 if that is unknown."""
 
 
 @dataclass(frozen=True)
@@ -106,12 +70,18 @@ class Stage:
 
 
 def rates_of(settings: Settings, measured: Path | None) -> Rates:
-    """Returns the rates in `settings.plan`, with unset rates taken from the RAFT run `measured`.
+    """Returns the rates in `settings.plan`, with unset rates taken from `measured`, which is the
+    folder of a RAFT run or the file that `make test-gpu` wrote.
 
-    Raises InputError if that run has no usable statistics.
+    Raises InputError if that has no usable figures.
     """
     plan = settings.plan
-    run_rates: dict[str, float] = _measured_rates(measured) if measured else {}
+    run_rates: dict[str, float] = {}
+    gpu = None
+    if measured and measured.is_file():
+        run_rates, gpu = rates_of_proof(measured, settings.model)
+    elif measured:
+        run_rates = measured_rates(measured)
     max_tokens = sampling_of(settings.rollout).sample_tokens
     return Rates(
         engine=plan.engine_tokens_per_s or run_rates.get("engine"),
@@ -121,62 +91,8 @@ def rates_of(settings: Settings, measured: Path | None) -> Rates:
         kept=run_rates.get("kept"),
         turns=settings.rollout.max_turns,
         source=str(measured) if measured else None,
+        gpu=gpu,
     )
-
-
-def _measured_rates(run: Path) -> dict[str, float]:
-    """Returns the rates of a RAFT run, averaged over all its cycles.
-
-    Because sampling and judging overlap, the engines' rate is a lower bound and the verifiers' rate
-    is unknown.
-    """
-    path = run / STATISTICS
-    try:
-        records = json.loads(path.read_text())
-        config = yaml.safe_load((run / CONFIG).read_text())
-        engines, trainers = _workers(run, config)
-        sampled = [r for r in records if r["generated_tokens"] and r["tokens_per_second"]]
-        tokens = sum(r["generated_tokens"] for r in sampled)
-        seconds = sum(r["generated_tokens"] / r["tokens_per_second"] for r in sampled)
-        # Repairs are further attempts at failed samples, and their tokens are counted too.
-        samples = sum(r["selection"]["samples"] + r["selection"].get("repairs", 0) for r in sampled)
-        trained = sum(r["training"]["trained_tokens"] for r in records)
-        training = sum(r["training"]["seconds"] for r in records)
-        return {
-            "engine": tokens / seconds / engines,
-            "answer": tokens / samples,
-            "kept": sum(r["training"]["rows"] for r in sampled) / samples,
-            "trainer": trained / training / trainers,
-        }
-    except OSError as error:
-        raise InputError(
-            f"--rates-from {run}: expected the folder of a RAFT run, but {error.filename} cannot "
-            f"be read ({error.strerror})"
-        ) from None
-    except (ValueError, KeyError, TypeError, ZeroDivisionError):
-        raise InputError(
-            f"{path}: no cycle has token counts and timings; --rates-from needs a RAFT run with a "
-            "finished cycle"
-        ) from None
-
-
-def _workers(run: Path, config: dict[str, Any]) -> tuple[int, int]:
-    """Returns the numbers of engines and trainers that `run` had.
-
-    If `config` does not set them, they are derived from the run's recorded hardware.
-    """
-    engines = config["rollout"]["engines"]
-    trainers = config["train"]["workers"]
-    if engines and trainers:
-        return engines, trainers
-    hardware = read_record(run / LOGS / ENVIRONMENT).get("hardware", {})
-    cluster = Cluster(
-        cpus=hardware.get("ray_cpus", _ASSUMED_CPUS),
-        gpus=hardware.get("ray_gpus", 0),
-        local_cores=1,
-    )
-    placement = placement_for(cluster, Settings.model_validate(config))
-    return placement.engines, placement.trainers
 
 
 def _benchmark_samples(settings: Settings) -> int:

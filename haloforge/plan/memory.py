@@ -4,9 +4,9 @@ Weights, the KV cache, gradients and optimizer states are computed exactly, and 
 estimated. Nothing here has been checked on a real GPU, because none was available. The constants
 for the overhead of libraries are conservative guesses.
 
-An engine is a vLLM instance, and a trainer is a DeepSpeed worker. If they share a GPU, they take
-turns: the engine "sleeps" during training, and the trainer "rests" during sampling, each with its
-weights off the GPU. The functions take these descriptions of a run:
+An engine is a vLLM instance, and a trainer is a DeepSpeed worker. If they share a GPU and do not
+both fit, they take turns: the engine "sleeps" during training, and the trainer "rests" during
+sampling, each with its weights off the GPU. The functions take these descriptions of a run:
 
 - `Shape` has the model's dimensions. `parameters` counts the base model's parameters, `added` the
   LoRA adapter's, `size.trained` the trained ones, and `teacher` those of a model to distil from.
@@ -24,6 +24,7 @@ from haloforge.system.placement import Placement
 from haloforge.train.deepspeed_config import deepspeed_config
 from haloforge.train.deepspeed_json import read_deepspeed
 from haloforge.train.estimate import trainer_memory
+from haloforge.train.output_layer import chunk_tokens
 from haloforge.train.settings import MICRO_BATCH_TOKENS, TrainSettings
 
 GB = 2**30
@@ -53,8 +54,9 @@ _REDUCE_BUCKET_BYTES = 500_000_000 * int(FP32_BYTES)
 _LIVE_PARAMETER_BYTES = 1_000_000_000 * int(BF16_BYTES)
 # These micro-batch sizes, in tokens, are tried in order on a GPU. The largest is verl's limit.
 _MICRO_BATCHES = (16384, 12288, 8192, 6144, 5120, MICRO_BATCH_TOKENS["gpu"])
-_MAX_TRAINER_FILL = 0.9
+MAX_TRAINER_FILL = 0.9
 """The fraction of a GPU's memory that a trainer may fill when its settings are tuned."""
+_ROUNDING_BYTES = 1  # A share that was computed from a trainer's size must fit that trainer.
 
 
 def weight_bytes(settings: Settings) -> int:
@@ -165,20 +167,28 @@ def engine_gpu(
     items["CUDA and vLLM"] = _CUDA_ENGINE
     if placement and placement.trainers_persist and placement.engines_sleep:
         items["resting trainer"] = resting_trainer(shape)
+    if placement and placement.trainer_share:
+        items["trainer's share"] = placement.trainer_share * gpu_memory_gb * GB
     remainder = gpu_memory_gb * VLLM_SHARE * GB - sum(items.values())
     return {**items, "KV cache": rollout.kv_cache_gb * GB if rollout.kv_cache_gb else remainder}
+
+
+def trainer_capacity(placement: Placement, gpu_memory_gb: float) -> float:
+    """Returns the bytes of a GPU of this size that a trainer may use."""
+    return (placement.trainer_share or 1) * gpu_memory_gb * GB
 
 
 def tuned_for_gpu(
     shape: Shape, settings: Settings, placement: Placement, gpu_memory_gb: float
 ) -> TrainSettings:
     """Returns `settings.train` with the fastest `gradient_checkpointing` and `micro_batch_tokens`
-    that fit a GPU of this size. Values that the user has set are kept.
+    that fit a GPU of this size, or the trainer's share of it. The user's own values are kept.
 
     Turning off gradient checkpointing saves a third of the computation, so it takes priority over
     larger micro-batches.
     """
     train = settings.train
+    usable_bytes = MAX_TRAINER_FILL * trainer_capacity(placement, gpu_memory_gb)
     user_checkpointing = train.gradient_checkpointing
     user_tokens = train.micro_batch_tokens
     # A 4-bit base always uses gradient checkpointing, because its estimate omits the weights that
@@ -191,11 +201,19 @@ def tuned_for_gpu(
             changes = {"gradient_checkpointing": checkpointing, "micro_batch_tokens": size}
             tuned = settings.model_copy(update={"train": train.model_copy(update=changes)})
             gpu_items, _ = trainer_gpu(shape, tuned, placement)
-            usable_bytes = _MAX_TRAINER_FILL * gpu_memory_gb * GB
             is_gpu_size_known = usable_bytes < inf
-            if is_gpu_size_known and sum(gpu_items.values()) <= usable_bytes:
+            if is_gpu_size_known and sum(gpu_items.values()) <= usable_bytes + _ROUNDING_BYTES:
                 return tuned.train
     return train.on(gpu=True)
+
+
+def with_larger_chunks(logit_bytes: float, shape: Shape, free_bytes: float) -> float:
+    """Returns the bytes of a trainer's logits once its chunks have grown into the free memory."""
+    vocabulary = shape.size.vocabulary
+    grown = (
+        logit_bytes * chunk_tokens(vocabulary, free_bytes + logit_bytes) / chunk_tokens(vocabulary)
+    )
+    return min(grown, logit_bytes + max(0.0, free_bytes))
 
 
 def _largest_micro_batches(shape: Shape, train: TrainSettings) -> list[tuple[int, int]]:

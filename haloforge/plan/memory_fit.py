@@ -18,7 +18,7 @@ from haloforge.errors import InputError
 from haloforge.plan import host_memory, memory
 from haloforge.plan.host_memory import PROCESS_GB, Host
 from haloforge.plan.memory import GB, Items
-from haloforge.plan.nodes import Seats, can_persist
+from haloforge.plan.nodes import Seats, can_persist, smallest_gpu_gb
 from haloforge.plan.shape import Shape
 from haloforge.rollout.vllm_engine import VLLM_SHARE
 from haloforge.system.placement import Placement
@@ -67,9 +67,8 @@ def memory_of(
     if vLLM would refuse the tensor parallelism or the context length.
     """
     _check_shape(shape, settings)
-    gpu_sizes = [node_seats.node.gpu_memory_gb for node_seats in seats if node_seats.node.gpus]
-    gpu_gb = min(gpu_sizes, default=0.0)
-    has_gpus = bool(gpu_sizes)
+    gpu_gb = smallest_gpu_gb(seats)
+    has_gpus = gpu_gb > 0
     engine_gpu = memory.engine_gpu(shape, settings, gpu_gb, placement) if has_gpus else None
     train = memory.tuned_for_gpu(shape, settings, placement, gpu_gb) if has_gpus else settings.train
     tuned = settings.model_copy(update={"train": train})
@@ -97,6 +96,9 @@ def memory_of(
         result.misfits["engine"] = misfit
     if has_gpus and (misfit := _trainer_misfit(trainer_gpu, placement, settings, gpu_gb)):
         result.misfits["trainer"] = misfit
+    if has_gpus and gpu_gb < inf:
+        free_bytes = memory.trainer_capacity(placement, gpu_gb) - sum(trainer_gpu.values())
+        trainer_gpu["logits"] = memory.with_larger_chunks(trainer_gpu["logits"], shape, free_bytes)
     result.misfits.update(_host_misfits(result.hosts, seats))
     return result
 
@@ -115,6 +117,8 @@ def worth_persisting(
         return False
     if not (placement.gpus_per_trainer and can_persist(placement, settings)):
         return False
+    if placement.trainer_share:  # The trainers' memory is set aside for them anyway.
+        return True
     persisting = placement.with_persistent_trainers()
     if any(host_memory.offloaded_to_disk(each, shape, persisting) for each in seats):
         return False
@@ -126,7 +130,7 @@ def worth_persisting(
     keeps_cache = _MIN_CACHE_FRACTION * restarted.kv_sequences <= persistent.kv_sequences < inf
     if settings.rollout.kv_cache_gb and persistent.engine_gpu:
         # A KV cache of fixed size cannot shrink, so the trainer must fit beside it.
-        gpu_gb = min(each.node.gpu_memory_gb for each in seats if each.node.gpus)
+        gpu_gb = smallest_gpu_gb(seats)
         keeps_cache &= sum(persistent.engine_gpu.values()) <= VLLM_SHARE * gpu_gb * GB
     hosts = zip(persistent.hosts, seats, strict=True)
     has_room = all(_has_spare_memory(host, node_seats) for host, node_seats in hosts)
@@ -205,7 +209,7 @@ def _engine_misfit(
     advice = "lower rollout.max_model_len or rollout.max_num_seqs"
     larger_splits = [n for n in (2, 4, 8) if n > rollout.tensor_parallel and shape.heads % n == 0]
     if larger_splits:
-        condition = " (with rollout.placement=disaggregated)" if placement.engines_sleep else ""
+        condition = " (with rollout.placement=disaggregated)" if placement.colocated else ""
         advice = f"raise rollout.tensor_parallel to {larger_splits[0]}{condition}, or {advice}"
     # If the KV cache has a fixed size, vLLM is not limited to its default share of the GPU.
     usable = gpu_gb * GB * (1 if rollout.kv_cache_gb else VLLM_SHARE)

@@ -80,6 +80,11 @@ class Seats:
         return True
 
 
+def smallest_gpu_gb(seats: Sequence[Seats]) -> float:
+    """Returns the memory of the nodes' smallest GPU, or 0 if they have none."""
+    return min((each.node.gpu_memory_gb for each in seats if each.node.gpus), default=0.0)
+
+
 def nodes_of(settings: PlanSettings) -> list[Node]:
     """Returns the nodes that `settings` describe, without the head node, which runs no workers."""
     local_memory_gb = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES") / 2**30
@@ -166,7 +171,7 @@ def assign_nodes(placement: Placement, seats: Sequence[Seats], overlap: bool) ->
     placement = replace(placement, nodes=tuple(each.node.id for each in seats))
     has_free_gpu = any(free_fraction for each in seats for free_fraction in each.gpus)
     takes_all_gpus = placement.gpus_per_trainer and not has_free_gpu
-    if overlap or not (placement.engines_sleep or takes_all_gpus):
+    if overlap or not (placement.colocated or takes_all_gpus):
         return placement
     return replace(
         placement,

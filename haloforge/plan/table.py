@@ -20,8 +20,8 @@ from haloforge.console.names import plural
 from haloforge.plan.datasheet import GPU
 from haloforge.plan.fit import Plan
 from haloforge.plan.hours import CYCLE_STAGE, Stage
-from haloforge.plan.memory import GB, Items
-from haloforge.plan.nodes import Seats
+from haloforge.plan.memory import GB, Items, trainer_capacity
+from haloforge.plan.nodes import Seats, smallest_gpu_gb
 from haloforge.train.slow_paths import slow_paths
 
 # A GPU is idle if more than this fraction of it is free. It is below 1 to allow for rounding.
@@ -64,8 +64,10 @@ def _gpu_lines(plan: Plan, settings: Settings) -> list[str]:
     memory = plan.memory
     if memory.engine_gpu is None or memory.trainer_gpu is None:
         return []
-    gpu_gb = min(seats.node.gpu_memory_gb for seats in plan.seats if seats.node.gpus)
+    gpu_gb = smallest_gpu_gb(plan.seats)
     sharing = ", in turn with its trainer" if plan.placement.engines_sleep else ""
+    if plan.placement.trainer_share:
+        sharing = ", which stays there with its trainer"
     lines = _size_table(f"Each GPU of an engine{sharing}", memory.engine_gpu, gpu_gb)
     lines.append(
         f"  the KV cache of an engine holds {memory.kv_sequences:.1f} sequences of "
@@ -73,7 +75,9 @@ def _gpu_lines(plan: Plan, settings: Settings) -> list[str]:
     )
     if plan.teacher and plan.teacher.engine_gpu:
         lines += _size_table("The same with the teacher", plan.teacher.engine_gpu, gpu_gb)
-    lines += _size_table("GPU of a trainer", memory.trainer_gpu, gpu_gb)
+    lines += _size_table(
+        "GPU of a trainer", memory.trainer_gpu, trainer_capacity(plan.placement, gpu_gb) / GB
+    )
     return lines
 
 
@@ -168,7 +172,8 @@ def _hours_lines(plan: Plan) -> list[str]:
         lines.append(f"  the whole pipeline: {total:.2f} h")
     if rates.computed:
         which = " and ".join(f"{name}'s" for name in rates.computed)
-        lines.append(f"  computed from an {GPU}'s data sheet, not measured: the {which} rate")
+        basis = f"the speed of the {rates.gpu.name}" if rates.gpu else f"an {GPU}'s data sheet"
+        lines.append(f"  computed from {basis}, not measured: the {which} rate")
     if missing := [f"plan.{name}" for name, (rate, _) in rates_by_setting.items() if not rate]:
         lines.append(f"  the hours leave out work of unknown speed; set {', '.join(missing)}")
     return lines

@@ -16,8 +16,6 @@ verify:
 train:
   batch_size: 4
   max_length: 2048
-  lora:
-    dropout: 0  # drawing the masks takes a third of a training step on a CPU
 sft:
   data: data/train.jsonl
   limit: 40

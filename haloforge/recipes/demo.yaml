@@ -13,8 +13,6 @@ verify:
 train:
   batch_size: 3  # the rows are few
   learning_rate: 3.0e-4
-  lora:
-    dropout: 0  # drawing the masks takes a third of a training step on a CPU
   max_length: 384
 sft:
   data: formulas

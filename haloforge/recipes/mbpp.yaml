@@ -15,8 +15,6 @@ train:
   max_length: 1024
   schedule: linear
   warmup_ratio: 0.05
-  lora:
-    dropout: 0  # drawing the masks takes a third of a training step on a CPU
 sft:
   data: null
 raft:

@@ -21,8 +21,6 @@ train:
   batch_size: 4
   schedule: linear
   warmup_ratio: 0.1
-  lora:
-    dropout: 0
 sft:
   data: data/rust/sft.jsonl
   epochs: 3

@@ -24,8 +24,6 @@ train:
   batch_size: 8
   prefix_group_size: 8  # a step computes one schema, and only once
   schedule: linear
-  lora:
-    dropout: 0  # drawing the masks takes a third of a training step on a CPU
 sft:
   data: spider/train_spider.json
   epochs: 0.21

@@ -22,8 +22,6 @@ train:
   batch_size: 4
   schedule: linear
   warmup_ratio: 0.05
-  lora:
-    dropout: 0
 sft:
   data: wikisql/sft.jsonl
   epochs: 3

@@ -94,7 +94,7 @@ class EnginePool:
                 base,
                 settings,
                 tuple(stop_token_ids),
-                sleeps=placement.engines_sleep,
+                sleeps=placement.colocated,  # An engine that stays may have to take turns later.
                 lora_rank=lora_rank if settings.policy_swap == "lora" else 0,
                 core_share=placement.core_share,
                 left_to_trainers=left_to_trainers,

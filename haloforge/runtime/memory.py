@@ -14,8 +14,9 @@ from haloforge.config import Settings
 from haloforge.errors import ResourceError
 from haloforge.model.policy import Policy
 from haloforge.plan.memory_fit import memory_of
-from haloforge.plan.nodes import Node, seat
+from haloforge.plan.nodes import Node, seat, smallest_gpu_gb
 from haloforge.plan.shape import shape_at
+from haloforge.plan.staying import staying_if_both_fit
 from haloforge.runtime.each_node import NodeInfo, on_each
 from haloforge.runtime.nvidia_driver import gpu_sizes as gpu_sizes
 from haloforge.system.placement import Part, Placement
@@ -95,6 +96,7 @@ def check_memory(
     # `process_gb=0` leaves out the overhead of each process.
     shape = shape_at(policy, settings)
     node_assignment = seat(nodes, placement)
+    placement = staying_if_both_fit(shape, settings, placement, smallest_gpu_gb(node_assignment))
     misfits = memory_of(shape, node_assignment, placement, settings, process_gb=0).misfits
     phases = [phase for part in parts for phase in _PHASES[part]]
     for phase in phases:

@@ -421,8 +421,7 @@ class Nodes:
 
 def _with_any_number_of_engines(settings: Settings, current: Placement) -> Settings:
     """Returns settings that keep the layout of `current`, with as many engines as fit."""
-    # Engines sleep during training if they share the trainers' GPUs.
-    layout = "colocated" if current.engines_sleep else "disaggregated"
+    layout = "colocated" if current.colocated else "disaggregated"
     rollout = settings.rollout.model_copy(update={"engines": None, "placement": layout})
     return settings.model_copy(update={"rollout": rollout})
 
@@ -446,7 +445,7 @@ def _bundles(placement: Placement) -> Bundles:
         resources = {"CPU": cpus, "GPU": gpus} if gpus else {"CPU": cpus}
         return [resources | placement.steering for _ in range(count)]
 
-    if placement.engines_sleep:
+    if placement.colocated:
         # Request a whole GPU for each engine and its trainer. The autoscaler adds up fractions of
         # GPUs, and would start too few nodes.
         return bundles(placement.engines, placement.cpus_per_engine, 1.0)

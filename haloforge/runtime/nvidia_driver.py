@@ -1,7 +1,8 @@
 """Queries the NVIDIA driver and its GPUs through the driver's library NVML, as Ray does."""
 
 import re
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from ctypes import CDLL
 from dataclasses import dataclass
 from importlib import import_module
@@ -53,25 +54,35 @@ def ask_driver(loaded: Path = DRIVER_VERSION_FILE) -> Driver | None:
         CDLL(LIBRARY)
     except OSError:
         return Driver(version, problem=f"{LIBRARY} is missing") if version else None
-    # Prefer NVIDIA's package, which comes with the GPU build of vLLM, to Ray's copy of it.
     try:
-        nvml = import_module("pynvml")
-    except ImportError:
-        nvml = ray_internals.pynvml
-    try:
-        nvml.nvmlInit()
-        try:
-            handles = map(nvml.nvmlDeviceGetHandleByIndex, range(nvml.nvmlDeviceGetCount()))
+        with opened_nvml() as (nvml, handles):
             return Driver(
                 version=nvml.nvmlSystemGetDriverVersion(),
                 # NVML reports CUDA 12.4 as 12040.
                 cuda=nvml.nvmlSystemGetCudaDriverVersion() // 1000,
                 gpus=tuple(_gpu(nvml, handle) for handle in handles),
             )
-        finally:
-            nvml.nvmlShutdown()
-    except nvml.NVMLError as error:
+    except _bindings().NVMLError as error:
         return Driver(version, problem=str(error)) if version else None
+
+
+@contextmanager
+def opened_nvml() -> Iterator[tuple[Any, list[Any]]]:
+    """Yields NVML's Python module, and a handle for each GPU."""
+    nvml = _bindings()
+    nvml.nvmlInit()
+    try:
+        yield nvml, [nvml.nvmlDeviceGetHandleByIndex(n) for n in range(nvml.nvmlDeviceGetCount())]
+    finally:
+        nvml.nvmlShutdown()
+
+
+def _bindings() -> Any:
+    """Returns NVIDIA's package, which comes with the GPU build of vLLM, or else Ray's copy."""
+    try:
+        return import_module("pynvml")
+    except ImportError:
+        return ray_internals.pynvml
 
 
 def gpu_sizes() -> list[float]:

@@ -1,8 +1,8 @@
 """Formats the lines that tell the user how a run uses its GPUs and CPUs.
 
 Engines generate completions, verifiers test them, and trainers update the model. A `Placement` says
-how many engines and trainers there are, and what each reserves. If `engines_sleep` is true, both
-use the same GPUs in turn. Otherwise each has GPUs of its own.
+how many engines and trainers there are, and what each reserves. If it is `colocated`, both use
+the same GPUs. Otherwise each has GPUs of its own.
 """
 
 from collections.abc import Iterator
@@ -31,6 +31,8 @@ def placement_line(place: Placement, max_num_seqs: int, verifiers: int, rows: in
         gpu_use = "on"
     elif place.engines_sleep:
         gpu_use = f"and {plural(place.trainers, 'trainer')} take turns on"
+    elif place.colocated:
+        gpu_use = f"and {plural(place.trainers, 'trainer')} stay together on"
     else:
         gpu_use = f"and {plural(place.trainers, 'trainer')} divide"
     line = (
@@ -47,8 +49,8 @@ def _batch_size_note(place: Placement, batch_size: int | None) -> str:
     # size needs no note.
     if place.short_cycles or not place.gpus_per_trainer:
         return ""
-    # If engines sleep during training, each of their GPUs is free for a trainer.
-    training_gpus = place.engines if place.engines_sleep else place.trainers
+    # Colocated engines are idle during training, so each of their GPUs is free for a trainer.
+    training_gpus = place.engines if place.colocated else place.trainers
     # A GPU needs DEFAULT_ROWS_PER_GPU examples per step to be busy. That is also the smallest
     # default batch.
     full_batch_size = DEFAULT_ROWS_PER_GPU * training_gpus

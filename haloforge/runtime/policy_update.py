@@ -192,18 +192,23 @@ class _Training:
         size = shape_at(self._update.policy, all_settings).size
         trained = f"{size.trained:,} of {size.parameters:,} parameters"
         report.say(f"{self._title}: trains {trained} ({size.adapted})")
+        self._monitor.expects_varlen = place.gpus_per_trainer > 0
         for reason in slow_paths(size, on_gpu=place.gpus_per_trainer > 0):
             report.warn(f"{self._title}: warning: {reason}")
 
     def _train(self, settings: TrainSettings, place: Placement, progress: Stage) -> TrainResult:
-        """Trains with the fastest settings. If a GPU runs out of memory, resumes with the settings
-        that need the least memory."""
+        """Trains with the fastest settings. If a GPU runs out of memory, resumes first without the
+        engines, and then with the settings that need the least memory."""
         session = self._session
         fastest = tuned(session, self._update.policy, settings, place)
         session.stalls.begin()  # This starts the timer that warns of a stuck training step.
         try:
             return run_training(self._request(fastest, place, progress))
         except TrainerMemoryError:
+            if place.trainer_share:
+                session.take_turns()
+                session.sleep_engines()
+                return self._train(settings, session.room_for_trainers(), progress)
             # `on` fills in the defaults for a GPU. If tuning changed nothing, a retry cannot help.
             if fastest.on(gpu=True) == settings.on(gpu=True):
                 raise
@@ -240,6 +245,7 @@ class _Training:
             cpus_per_worker=place.cpus_per_trainer,
             threads_per_worker=place.threads_per_trainer,
             gpus_per_worker=place.gpus_per_trainer,
+            gpu_fraction=place.trainer_share or 1.0,
             # `steering` is a custom Ray resource that the trainers' nodes must have, if any.
             steering=place.steering,
             nodes=nodes,

@@ -6,9 +6,9 @@ apply it unmerged (`policy_swap="lora"`).
 
 The other workers are trainers, and verifiers, which test completions. The `placement` says how
 many engines and trainers there are, and which CPUs and GPUs each reserves. If they share GPUs
-(`engines_sleep`), they take turns. Trainers that persist stay alive between training cycles, and
-are offloaded from shared GPUs meanwhile. A `warm` pool of CPU trainers may start its processes
-early, without a model.
+and do not both fit, they take turns (`engines_sleep`). Trainers that persist stay alive between
+training cycles, and are offloaded meanwhile if they take turns. A `warm` pool of CPU trainers may
+start its processes early, without a model.
 
 `BaseSession` provides `placement`, the console (`report`), the tokenizers, `private` (whether
 this run started its own Ray), and `_nodes`, which checks the cluster's nodes and requests more.
@@ -19,13 +19,14 @@ import threading
 import traceback
 from contextlib import ExitStack
 from dataclasses import replace
+from math import inf
 from typing import TYPE_CHECKING, Any, Self
 
 import ray
 
 from haloforge.config import Settings
 from haloforge.console.quiet import native_stderr_to
-from haloforge.errors import InfraError, ResourceError
+from haloforge.errors import InfraError, InputError, ResourceError
 from haloforge.model.bases import Base, same_architecture
 from haloforge.model.lora import is_plain
 from haloforge.model.policy import Policy
@@ -58,10 +59,10 @@ class Session(BaseSession):
 
     Leaving the block ends everything that the session started. The stages of a run share the
     session's engines, so a whole pipeline starts them only once. If `trains` is false, all GPUs are
-    used for engines.
+    used for engines. If `may_stay` is false, colocated engines and trainers always take turns.
     """
 
-    def __init__(self, settings: Settings, trains: bool = True) -> None:
+    def __init__(self, settings: Settings, trains: bool = True, may_stay: bool = True) -> None:
         super().__init__(settings, trains)
         # The observer records the run's metrics.
         self.observer = Observer(settings.observe, self.report)
@@ -94,6 +95,8 @@ class Session(BaseSession):
         self._closing = ExitStack()
         self._trainers_persist = False
         """Whether trainers stay alive beside the engines, between cycles over all problems."""
+        self._may_stay = may_stay
+        """Whether colocated engines and trainers may both keep their memory, if they fit."""
         self._memory_checked: set[tuple[str, bool, Part]] = set()
         """The memory checks that have passed. Each entry has a base model's digest, whether the
         policy had no adapter, and whether engines or trainers were checked."""
@@ -263,14 +266,17 @@ class Session(BaseSession):
     def _set_policy(self, pool: EnginePool, policy: Policy) -> float:
         """Wakes the engines and loads `policy`. Returns the seconds that loading took.
 
-        If this fails while offloaded trainers share the GPUs, the likely cause is a lack of memory.
+        If this fails while idle trainers share the GPUs, the likely cause is a lack of memory.
         The trainers are then stopped and no longer persist, and loading is retried.
         """
         try:
             return pool.set_policy(policy)
         except InfraError as error:
             trainers = self.trainer_pool
-            if not (trainers and trainers.is_offloaded and pool.engines):
+            is_beside_engines = trainers and (
+                trainers.is_offloaded or (trainers.is_running and self.placement.trainer_share)
+            )
+            if not (trainers and is_beside_engines and pool.engines):
                 raise
             self.report.warn(
                 "engines: warning: loading the policy failed, and is retried with the trainers' "
@@ -282,10 +288,10 @@ class Session(BaseSession):
             return pool.set_policy(policy)
 
     def _left_to_trainers(self, policy: Policy) -> float:
-        """Returns the fraction of a GPU's memory that an offloaded trainer keeps."""
+        """Returns the fraction of a GPU's memory that a trainer keeps while engines sample."""
         place = self.placement
         if not (place.engines_sleep and (place.trainers_persist or self._trainers_persist)):
-            return 0.0
+            return place.trainer_share
         from haloforge.plan.memory import GB, resting_trainer  # This imports torch.
         from haloforge.plan.shape import shape_at
 
@@ -298,6 +304,36 @@ class Session(BaseSession):
         pool.stop()
         self._pool = None
         self._trainers_persist = False
+        self._use_placement(self.placement.taking_turns())
+
+    def _use_placement(self, placement: Placement) -> None:
+        """Changes whether colocated engines and trainers stay or take turns."""
+        self._placement = placement
+        if self.trainer_pool is not None:
+            self.trainer_pool.offloads = placement.engines_sleep
+
+    def _staying_if_both_fit(self, policy: Policy) -> Placement:
+        place = self.placement
+        if not (self._may_stay and place.engines_sleep) or policy.quantised:
+            return place
+        from haloforge.plan.shape import shape_at  # These import torch.
+        from haloforge.plan.staying import staying_if_both_fit
+
+        try:
+            shape = shape_at(policy, self.settings)
+        except InputError:  # vLLM can sample from some models that transformers cannot train.
+            return place
+        return staying_if_both_fit(shape, self.settings, place, self.gpu_memory_gb() or inf)
+
+    def take_turns(self) -> None:
+        """Makes engines and trainers take turns for the rest of the run, because the GPUs ran out
+        of memory while both stayed there."""
+        self.report.warn(
+            "placement: warning: a GPU ran out of memory while it held both an engine and a "
+            "trainer; they take turns from now on, which is slower"
+        )
+        self._may_stay = False
+        self._use_placement(self.placement.taking_turns())
 
     def _can_load(self, policy: Policy) -> bool:
         """Returns whether the running engines can load `policy` without a restart.
@@ -354,11 +390,15 @@ class Session(BaseSession):
         return self._pool.first_token_at(policy) if self._pool is not None else None
 
     def sleep_engines(self) -> None:
-        """Puts engines that share GPUs with trainers to sleep until they are next used."""
+        """Stops the work of engines that share GPUs with trainers, until they are next used. If
+        they take turns, the engines also free their memory."""
         self.follow_nodes()
-        if self._pool is None or not self.placement.engines_sleep:
+        if self._pool is None or not self.placement.colocated:
             return
-        self._pool.sleep()
+        if self.placement.engines_sleep:
+            self._pool.sleep()
+        else:
+            self._pool.pause()
         if len(self._pool.engines) < self.placement.engines and not self.follow_nodes():
             # An engine was lost. Unless all workers restart, two trainers would share its GPU.
             self._stop_workers()
@@ -366,7 +406,6 @@ class Session(BaseSession):
     def _start_engines(self, policy: Policy) -> EnginePool:
         """Starts engines that can load `policy`. If vLLM cannot run the model or apply its adapter,
         this tries again with a fallback."""
-        place = self.placement
         base = policy.base
         rollout, reason = self._swap(policy)
         # With `raft.overlap`, the trainers may be training now, and must be left alone.
@@ -378,6 +417,8 @@ class Session(BaseSession):
             # The KV cache must be cleared after each update, so an external cache is refused.
             rollout.require_resettable_cache()
         self.check_memory(policy, "engines")
+        place = self._staying_if_both_fit(policy)
+        self._use_placement(place)
         if reason:
             self.report.say(f"engines: {reason}")
         if rollout.dtype != self.settings.rollout.dtype and self.settings.ray.check_memory:
@@ -405,9 +446,14 @@ class Session(BaseSession):
                 base, rollout, stop_ids, place, self._lora_rank, trainer_share, self._lora_layers
             )
         except ResourceError as error:
-            if not self._swaps.fall_back(error, base, rollout, self.settings.rollout, self.report):
+            self._use_placement(place.taking_turns())
+            if place.trainer_share and "memory" in str(error):
+                self.take_turns()
+            elif not self._swaps.fall_back(
+                error, base, rollout, self.settings.rollout, self.report
+            ):
                 raise
-            # `_swaps` now remembers the fallback, so this call gets other settings from `_swap`.
+            # The fallback is remembered, so this call starts the engines differently.
             return self._start_engines(policy)
         self._record_start(pool, base, rollout, place)
         return pool

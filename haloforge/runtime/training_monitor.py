@@ -32,6 +32,8 @@ class TrainingMonitor:
         self._last_step: StepMetrics | None = None
         self._nodes_checked_at = 0.0
         self._was_restarted = False
+        self.expects_varlen = False
+        """Whether to tell the user if the workers cannot use `varlen_attn`."""
 
     def start(self, workers: int) -> None:
         """Records the start of an attempt at the training, with this number of workers."""
@@ -53,6 +55,12 @@ class TrainingMonitor:
         self._session.stalls.stepped(step.seconds)
         self._session.outages.progressed()
         self._last_step = step
+        if self.expects_varlen and step.attention not in (None, "varlen"):
+            self.expects_varlen = False
+            self._session.report.say(
+                f"{self._title}: this model cannot use varlen_attn with these settings, so "
+                f"attention is computed with {step.attention}, which is slower"
+            )
         if step.step > self._observed_steps:
             self._observed_steps = step.step
             self._session.observer.trained(step, self._workers)

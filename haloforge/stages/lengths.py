@@ -27,6 +27,7 @@ from haloforge.plan.shape import max_positions, shape_at
 from haloforge.rollout.vllm_engine import CPU_KV_CACHE_GB
 from haloforge.runtime.session import Session
 from haloforge.stages.data_lengths import Work, measure, own_max_tokens
+from haloforge.stages.dropout import began_with_first_dropout, with_first_dropout
 from haloforge.store.layout import CONFIG
 from haloforge.store.run import stored_identity
 from haloforge.store.storage import is_served
@@ -44,7 +45,7 @@ _DEFAULT_LENGTH = TrainSettings().max_length
 def choose_lengths(session: Session, work: Work) -> None:
     """Sets the session's token limits to fit the data of `work`, and reports the chosen values.
 
-    A resumed run keeps the limits that it started with.
+    A resumed run keeps the limits and the dropout that it started with.
     """
     # A `ServedPolicy` is a model on an external server, whose limits cannot be chosen here.
     if all(isinstance(policy, ServedPolicy) for policy in work.policies):
@@ -55,6 +56,8 @@ def choose_lengths(session: Session, work: Work) -> None:
     resumed = {name: stored[name] for name in unset if name in stored}
     to_choose = [name for name in unset if name not in resumed]
     settings = _with_values(session.settings, resumed)
+    if began_with_first_dropout(filter(None, work.resumes)):
+        settings = with_first_dropout(settings)
     if resumed:
         session.report.say(f"lengths: the resumed run keeps {_format_values(settings, [*resumed])}")
     if to_choose:

@@ -27,11 +27,12 @@ from haloforge.runtime.default_model import (
     policy_of_run,
 )
 from haloforge.schema import Problem, digest
+from haloforge.stages.dropout import began_with_first_dropout, with_first_dropout
 from haloforge.stages.pipeline import SUMMARY, extra_results, pipeline
 from haloforge.stages.preflight import may_resume
 from haloforge.store.outputs import Outputs, archive, is_free, never_replaceable
 from haloforge.store.remote import run_folder
-from haloforge.store.run import identity_of
+from haloforge.store.run import identity_of, peek_record
 from haloforge.tasks import format_5
 from haloforge.tasks.benchmark_problems import extra_settings, problems_to_measure
 from haloforge.tasks.language_request import as_format_3
@@ -75,6 +76,8 @@ def study(runs: Sequence[Settings], results: Path, fresh: bool = False) -> Study
         for folder in (run_folder(settings.output) for settings in runs):
             if os.path.lexists(folder):
                 archive(folder)
+    if any(_has_first_dropout(settings, paths[settings.seed]) for settings in runs):
+        runs = [with_first_dropout(settings) for settings in runs]
     records = dict[int, dict[str, Any]]()
     # An `Outputs` writes a file through a temporary one. `is_free` means that no result exists yet.
     outputs = dict[int, Outputs]()
@@ -95,6 +98,17 @@ def study(runs: Sequence[Settings], results: Path, fresh: bool = False) -> Study
                 write_lines(temporary, [_as_text(record)])
             records[settings.seed] = record
     return pool([records[settings.seed] for settings in runs], runs[0].benchmark.resamples)
+
+
+def _has_first_dropout(settings: Settings, result: Path) -> bool:
+    """Returns whether this seed began with the first default of the dropout. All seeds must then
+    use it, or their results could not be pooled."""
+    if "dropout" in settings.train.lora.model_fields_set:
+        return False
+    made_with = peek_record(result).get("settings_digest")
+    if made_with:
+        return _is_digest_of(made_with, with_first_dropout(settings))
+    return began_with_first_dropout(run_folder(settings.output) / name for name in ("sft", "raft"))
 
 
 def _with_model_of(first: Settings, settings: Settings) -> Settings:
@@ -309,10 +323,7 @@ def _read_record(path: Path, settings: Settings) -> dict[str, Any]:
             f"{path}: cannot be read as a seed's result, so it is damaged or comes from "
             "elsewhere; move the file away, and that seed runs again"
         ) from None
-    # A data file that is now refused is read by the rules of release 0.5.0, as in `study`.
-    with format_5.resuming(has_begun=True):
-        is_current = made_with == _settings_digest(settings)
-    if not (is_current or _is_earlier_digest(made_with, settings)):
+    if not _is_digest_of(made_with, settings):
         raise InputError(
             f"{path} was made with other settings or problems; move the file away to repeat this "
             "seed, or use another --results"
@@ -324,6 +335,13 @@ def _read_record(path: Path, settings: Settings) -> dict[str, Any]:
             "with --fresh, or give a new folder for the results with --results"
         )
     return record
+
+
+def _is_digest_of(made_with: str, settings: Settings) -> bool:
+    # A data file that is now refused is read by the rules of release 0.5.0, as in `study`.
+    with format_5.resuming(has_begun=True):
+        is_current = made_with == _settings_digest(settings)
+    return is_current or _is_earlier_digest(made_with, settings)
 
 
 def _base_digest(settings: Settings) -> str | None:

@@ -35,6 +35,7 @@ from haloforge.store.remote import (
 Identity = dict[str, Any]
 FIRST_DEFAULTS: dict[str, Any] = {
     "GenerateSettings.timeout_s": 300,
+    "LoraSettings.dropout": 0.05,
     "RaftSettings.learning_rate_decay": 1.0,
     "RaftSettings.reward_threshold": 0.5,
     "RolloutSettings.engines": 1,

@@ -16,10 +16,10 @@ After a node is lost, the actors may no longer fit. Verifiers then get what is l
 (`Nodes.replanned`). A run on CPUs continues without the engines that no longer fit, as long as one
 engine is left, and its trainers wait for a node.
 
-On GPUs, `rollout.placement` chooses one of two layouts, neither of which has been tested on GPUs.
-With 'disaggregated', engines and trainers have separate GPUs. With 'colocated', an engine and a
-trainer take turns on each GPU. Colocated engines sleep while the trainers train, so this layout
-cannot be used with `raft.overlap`.
+On GPUs, `rollout.placement` chooses one of two layouts. With 'disaggregated', engines and trainers
+have separate GPUs. With 'colocated', each GPU has an engine and a trainer, which never work at the
+same time, so this layout cannot be used with `raft.overlap`. They take turns in the GPU's memory,
+unless `plan/staying.py` finds that both fit.
 """
 
 from dataclasses import dataclass, replace
@@ -97,6 +97,22 @@ class Placement:
     """The id of each engine's node. The tuple is empty if Ray may choose the nodes."""
     trainer_nodes: tuple[str, ...] = ()
     """The id of each trainer's node. The tuple is empty if Ray may choose the nodes."""
+    trainer_share: float = 0.0
+    """The fraction of each GPU's memory that is the trainer's, if it stays there with an engine."""
+
+    @property
+    def colocated(self) -> bool:
+        """Whether each GPU has both an engine and a trainer."""
+        return self.engines_sleep or self.trainer_share > 0
+
+    def staying(self, trainer_share: float) -> "Placement":
+        """Returns a copy of a colocated placement in which engines and trainers keep their
+        memory."""
+        return replace(self, engines_sleep=False, trainer_share=trainer_share)
+
+    def taking_turns(self) -> "Placement":
+        """Undoes `staying`."""
+        return replace(self, engines_sleep=self.colocated, trainer_share=0.0)
 
     @property
     def steering(self) -> dict[str, float]:

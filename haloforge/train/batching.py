@@ -5,8 +5,8 @@ of sequences. There are three ways to avoid wasted computation:
 
 - Packing concatenates rows into one sequence, which saves padding.
 - A prefix tree also holds the tokens of a common prefix, such as a prompt, only once.
-- Attention in blocks skips the pairs of tokens that belong to different rows. A whole micro-batch
-  can then be one long sequence, which is called a `FlatBatch`.
+- Attention in blocks, or by `varlen_attn`, skips the pairs of tokens that belong to different rows.
+  A whole micro-batch can then be one long sequence, which is called a `FlatBatch`.
 """
 
 from collections.abc import Iterable, Sequence
@@ -26,11 +26,12 @@ _NUM_TREE_LIMITS = 12  # The number of size limits that are tried for prefix tre
 
 class FlatBatch(list[list[int]]):
     """A micro-batch whose prefix trees form one sequence without padding. Its attention is computed
-    in blocks of `block_tokens`."""
+    in blocks of `block_tokens`, or with `varlen` in one call for each layer."""
 
-    def __init__(self, trees: Iterable[list[int]], block_tokens: int) -> None:
+    def __init__(self, trees: Iterable[list[int]], block_tokens: int, varlen: bool = False) -> None:
         super().__init__(trees)
         self.block_tokens = block_tokens
+        self.varlen = varlen
 
 
 class _SizedTree(NamedTuple):
@@ -54,6 +55,15 @@ class Batcher:
     """Whether rows may share their common prefix in a prefix tree."""
     block_tokens: int | None = None
     """The block size for attention in blocks, or None if the model does not support it."""
+    varlen: bool = False
+    """Whether the model can also use `varlen_attn`, with which a `FlatBatch` is always cheapest."""
+
+    @property
+    def attention(self) -> str:
+        """How the attention of long rows is computed: `varlen`, `blocks` or `masks`."""
+        if self.varlen:
+            return "varlen"
+        return "blocks" if self.block_tokens else "masks"
 
     def micro_batches(
         self, examples: Examples, plan: StepPlan, step: int, workers: int, settings: TrainSettings
@@ -65,7 +75,7 @@ class Batcher:
         # A packed sequence is at most twice as long as the longest row.
         longest_sequence = 2 * examples.length[rows].max()
         are_short = longest_sequence <= (self.block_tokens or 0)
-        packs_short_rows = self.packs and are_short
+        packs_short_rows = self.packs and are_short and not self.varlen
         if self.block_tokens and not packs_short_rows:
             return self._flat_batches(examples, rows, workers, settings)
         # The cost of one token without attention, measured in attention scores.
@@ -141,7 +151,7 @@ class Batcher:
             number = next(with_room, None)
             if number is None:
                 number = len(batches)
-                batches.append(FlatBatch([], self.block_tokens))
+                batches.append(FlatBatch([], self.block_tokens, self.varlen))
                 free_tokens.append(limit)
             batches[number].append(tree.rows)
             free_tokens[number] -= tree.tokens

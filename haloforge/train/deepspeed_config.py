@@ -36,6 +36,8 @@ def deepspeed_config(
         # PyTorch's AdamW is used even if the optimizer is offloaded.
         "zero_force_ds_cpu_optimizer": False,
         "steps_per_print": custom_config.get("steps_per_print", QUIET),
+        # This timer would wait for the GPU before each forward pass.
+        "timers": {"throughput": {"enabled": False}},
     }
     if settings.zero_stage >= 2:
         overrides["data_types"] = {"grad_accum_dtype": "fp32"}

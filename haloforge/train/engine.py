@@ -122,10 +122,16 @@ class GradientSums:
 
     def take(self) -> None:
         """Moves the gradients of a backward pass into the sums."""
-        for weight in self._trained:
-            if weight.grad is not None:
-                self._sums[weight] = weight.grad.float() + self._sums.get(weight, 0.0)
-                weight.grad = None
+        weights = [weight for weight in self._trained if weight.grad is not None]
+        summed = [weight for weight in weights if weight in self._sums]
+        if summed:
+            torch._foreach_add_(
+                [self._sums[each] for each in summed], [each.grad for each in summed]
+            )
+        for weight in weights:
+            if weight not in self._sums:
+                self._sums[weight] = weight.grad.float()
+            weight.grad = None
 
     def put_back(self) -> None:
         """Sets the weights' gradients to the sums, so that the last backward pass adds to them."""

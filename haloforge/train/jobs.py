@@ -62,6 +62,8 @@ class TrainJob:
     Restarted workers send it at once."""
     unloads: bool = False
     """Whether the worker frees the model after this job, so that the next job loads one again."""
+    gpu_fraction: float = 1.0
+    """The fraction of its GPU's memory that the worker may allocate."""
 
 
 @dataclass(frozen=True)

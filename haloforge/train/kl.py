@@ -15,6 +15,7 @@ from peft import load_peft_weights, set_peft_model_state_dict
 from torch import Tensor
 
 from haloforge.train.examples import Examples
+from haloforge.train.transfer import to_device
 
 
 class KlPenalty:
@@ -59,9 +60,10 @@ class KlPenalty:
         self._total.zero_()
         return total
 
-    def _tokens_of(self, rows: Sequence[int]) -> Any:
+    def _tokens_of(self, rows: Sequence[int]) -> Tensor:
         """Returns the indices of these rows' tokens in the flat tensor."""
-        return np.concatenate([np.arange(self._starts[row], self._starts[row + 1]) for row in rows])
+        indices = [np.arange(self._starts[row], self._starts[row + 1]) for row in rows]
+        return to_device(np.concatenate(indices), self._logprobs.device)
 
 
 @contextmanager

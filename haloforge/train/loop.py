@@ -84,6 +84,8 @@ def train_worker(config: dict[str, Any]) -> None:
             job.run(resident, rank)
             continue
         torch.set_num_threads(job.threads)
+        if torch.cuda.is_available():
+            torch.cuda.set_per_process_memory_fraction(job.gpu_fraction)
         try:
             with explaining_out_of_memory(job.settings):
                 resident = _Worker(job, rank, context.get_world_size(), resident).run()
@@ -328,6 +330,7 @@ class _Worker:
             engine_ratio=self._engine_ratio if step == 0 else None,
             clipped_fraction=clipped_fraction if self._old_logprob_source else None,
             kl=kl if self._kl else None,
+            attention=self._resident.batching.attention if step == 0 else None,
         )
 
     def _accumulate(self, step: int, divisor: BatchSize) -> tuple[float, float, float]:

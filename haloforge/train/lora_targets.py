@@ -12,6 +12,7 @@ from peft import LoraConfig
 from transformers.pytorch_utils import Conv1D
 
 from haloforge.model.layout import NOT_LANGUAGE, layer_kind
+from haloforge.store.run import FIRST_DEFAULTS
 from haloforge.train.settings import LoraSettings
 
 _EXPERT_LAYER_NAMES = {"gate_proj", "up_proj", "down_proj", "gate_up_proj", "w1", "w2", "w3"}
@@ -30,7 +31,7 @@ def lora_config(model: Any, settings: LoraSettings) -> LoraConfig:
     mixture of experts it means only the attention layers, because adapting a router changes which
     experts are used, and adapting all experts takes a billion parameters. Layers that the user
     names are adapted only in the language model. Routed experts do not support dropout, so the
-    default dropout is 0 if the user names them.
+    default with which earlier runs began does not apply if the user names them.
     """
     targets: list[str] | str = settings.target_modules
     dropout = settings.dropout
@@ -41,8 +42,7 @@ def lora_config(model: Any, settings: LoraSettings) -> LoraConfig:
     else:
         allowed = [name for name, _ in model.named_modules() if not NOT_LANGUAGE.search(name)]
         targets_experts = has_experts(model) and not _EXPERT_LAYER_NAMES.isdisjoint(targets)
-        has_default_dropout = dropout == LoraSettings().dropout
-        if targets_experts and has_default_dropout:
+        if targets_experts and dropout == FIRST_DEFAULTS["LoraSettings.dropout"]:
             dropout = 0.0
     # PEFT matches targets by the end of a name, so the other layers with such a name are excluded.
     matches = {name for name, _ in model.named_modules() if _matches_target(name, targets)}

@@ -36,6 +36,7 @@ from haloforge.train.references import (
     StoredOldLogprobs,
     per_token,
 )
+from haloforge.train.transfer import to_device
 
 IGNORED = -100
 """The value that stands in for the target token at a position that has no loss."""
@@ -99,9 +100,10 @@ def micro_batch_loss(
         logprobs = token_logprobs(model, examples, sequences, objective.temperature)
     if not rows:
         return logprobs.sum()
-    lengths = torch.from_numpy(examples.num_trained[rows]).to(logprobs.device)
-    row_advantages = torch.from_numpy(examples.weight[rows]).to(logprobs.device)
-    completion_of_token = torch.repeat_interleave(lengths)  # Indices into `rows`, [N].
+    lengths = to_device(examples.num_trained[rows], logprobs.device)
+    row_advantages = to_device(examples.weight[rows], logprobs.device)
+    # These are indices into `rows`, [N]. Without `output_size`, the host would wait for the GPU.
+    completion_of_token = torch.repeat_interleave(lengths, output_size=len(logprobs))
 
     def log_ratio(change: torch.Tensor) -> torch.Tensor:
         """Turns differences of log-probabilities into a log-ratio for each token. Some objectives,
@@ -169,7 +171,7 @@ def _micro_batch(model: Any, examples: Examples, sequences: list[list[int]]) -> 
     # A `FlatBatch` puts all of its trees into one sequence, whose attention is computed in blocks.
     if isinstance(sequences, FlatBatch):
         rows = [examples.row(row) for tree in sequences for row in tree]
-        return _forest_batch(model, Forest.of([rows]), sequences.block_tokens)
+        return _forest_batch(model, Forest.of([rows]), sequences.block_tokens, sequences.varlen)
     if isinstance(sequences[0], PrefixTree):
         trees = [[examples.row(row) for row in tree] for tree in sequences]
         return _forest_batch(model, Forest.of(trees))
@@ -182,12 +184,14 @@ def _micro_batch(model: Any, examples: Examples, sequences: list[list[int]]) -> 
     return MicroBatch(_inputs(model, tokens, positions), sources, targets.flat[sources])
 
 
-def _forest_batch(model: Any, forest: Forest, block_tokens: int | None = None) -> MicroBatch:
-    """Returns the inputs for prefix trees. With `block_tokens`, attention is computed in blocks,
-    and otherwise with a dense mask."""
+def _forest_batch(
+    model: Any, forest: Forest, block_tokens: int | None = None, varlen: bool = False
+) -> MicroBatch:
+    """Returns the inputs for prefix trees. With `block_tokens`, attention is computed in blocks or
+    by `varlen_attn`, and otherwise with a dense mask."""
     inputs = _inputs(model, forest.tokens, forest.positions)
     if block_tokens:
-        layout = Layout(forest.positions[0], forest.ends[0], block_tokens)
+        layout = Layout(forest.positions[0], forest.ends[0], block_tokens, varlen)
         return MicroBatch(inputs, forest.sources, forest.targets, layout)
     dtype = getattr(model, "module", model).get_input_embeddings().weight.dtype
     inputs["attention_mask"] = forest.attention_mask(model.device, dtype)
@@ -196,7 +200,7 @@ def _forest_batch(model: Any, forest: Forest, block_tokens: int | None = None) -
 
 def _inputs(model: Any, tokens: Indices, positions: Indices) -> dict[str, torch.Tensor]:
     arrays = {"input_ids": tokens, "position_ids": positions}
-    return {name: torch.from_numpy(array).to(model.device) for name, array in arrays.items()}
+    return {name: to_device(array, model.device) for name, array in arrays.items()}
 
 
 def pack(examples: Examples, sequences: list[list[int]]) -> tuple[Any, Any, Any]:
@@ -275,7 +279,9 @@ def _layout_of_rows(positions: Indices) -> Layout:
 
 
 @torch.no_grad()
-def supports_prefix_trees(engine: Any, text: Sequence[int] = (), in_blocks: bool = False) -> bool:
+def supports_prefix_trees(
+    engine: Any, text: Sequence[int] = (), in_blocks: bool = False, varlen: bool = False
+) -> bool:
     """Returns whether a prefix tree gives the same log-probabilities as separate rows.
 
     A model may refuse the tree's mask, or mix neighbouring tokens by other means than attention. A
@@ -284,7 +290,7 @@ def supports_prefix_trees(engine: Any, text: Sequence[int] = (), in_blocks: bool
 
     `text` should be the tokens of a real text, because a trained model in bf16 has far larger
     rounding errors on other tokens. With `in_blocks`, attention in blocks is tested instead of a
-    dense mask.
+    dense mask, and with `varlen` that of `varlen_attn`.
     """
     size = 2 * _TEST_ROW_TOKENS  # The prompt and each of the two branches have this many tokens.
     ids = np.array(text if len(text) >= 3 * size else range(1, 3 * size + 1), np.int32)
@@ -302,8 +308,8 @@ def supports_prefix_trees(engine: Any, text: Sequence[int] = (), in_blocks: bool
     try:
         alone = second_branch_logprobs(prompt)
         mixed = second_branch_logprobs(prompt, first_branch)
-        block_tokens = _TEST_ROW_TOKENS if in_blocks else None
-        batch = _forest_batch(engine, Forest.of([tree]), block_tokens)
+        block_tokens = _TEST_ROW_TOKENS if in_blocks or varlen else None
+        batch = _forest_batch(engine, Forest.of([tree]), block_tokens, varlen)
         tree_logprobs, _ = score_targets(engine, batch)
         in_tree = tree_logprobs[-size:].cpu()
     except torch.OutOfMemoryError:

@@ -53,6 +53,8 @@ class StepMetrics:
     is None if the objective has no such ratio."""
     kl: float | None = None
     """The KL divergence from the starting policy in nats per token, if there is a KL penalty."""
+    attention: str | None = None
+    """How attention is computed: `varlen`, `blocks` or `masks`. Only the first step has it."""
 
 
 class MetricsLog:

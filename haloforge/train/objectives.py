@@ -226,7 +226,7 @@ class Gspo(Grpo):
     pools_correction = False
 
     def log_ratio(self, change: "Tensor", completion: "Tensor") -> "Tensor":
-        lengths = completion.bincount()[completion]
+        lengths = _sum_over_completion(change.new_ones(len(change)), completion)
         return _sum_over_completion(change, completion) / lengths
 
 

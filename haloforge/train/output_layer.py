@@ -8,7 +8,7 @@ is the position whose output predicts it. The model's own code after the output 
 so `LogitTransform` reproduces what that code does to the logits.
 """
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary
@@ -22,9 +22,16 @@ from torch.utils.checkpoint import checkpoint
 from haloforge.errors import InputError
 from haloforge.train.attention import Layout, attending
 from haloforge.train.distillation import reverse_kl
+from haloforge.train.transfer import to_device
 
 CHUNK_LOGITS = 2**26
-"""The maximum number of logits in a chunk. That is 441 tokens for Qwen, and 1,365 for SmolLM2."""
+"""The number of logits in a chunk on a CPU or a full GPU. That is 441 tokens for Qwen, and 1,365
+for SmolLM2."""
+MAX_CHUNK_LOGITS = 2**29
+"""The number of logits in a chunk on a GPU with much free memory."""
+_FREE_BYTES_PER_LOGIT = 64
+"""A chunk grows only as far as the GPU has this much free memory for each logit. A logit takes 12
+bytes at the peak, or up to 32 with a teacher and a soft cap."""
 # A soft cap leaves a tiny logit unchanged, and turns a huge logit into the value of the cap.
 _TINY_LOGIT = 2.0**-20
 _HUGE_LOGIT = 2.0**40
@@ -118,9 +125,20 @@ def _measure_transform(model: Any) -> LogitTransform:
     return transform
 
 
-def chunk_tokens(vocabulary: int) -> int:
-    """Returns the number of tokens in a chunk of logits."""
-    return max(1, CHUNK_LOGITS // vocabulary)
+def chunk_tokens(vocabulary: int, free_bytes: float = 0) -> int:
+    """Returns the number of tokens in a chunk of logits, on a GPU with this much free memory."""
+    fitting = min(MAX_CHUNK_LOGITS, free_bytes / _FREE_BYTES_PER_LOGIT)
+    return max(1, int(max(CHUNK_LOGITS, fitting)) // vocabulary)
+
+
+def _free_bytes(device: torch.device) -> float:
+    """Returns the memory that this process can still allocate on a GPU, or 0 for a CPU."""
+    if device.type != "cuda":
+        return 0
+    unused, total = torch.cuda.mem_get_info(device)
+    allowed = torch.cuda.get_per_process_memory_fraction(device) * total
+    usable = min(allowed, unused + torch.cuda.memory_reserved(device))
+    return float(usable - torch.cuda.memory_allocated(device))
 
 
 class _Teacher(NamedTuple):
@@ -128,12 +146,12 @@ class _Teacher(NamedTuple):
 
     model: Any
     transform: LogitTransform
-    chunk_states: Sequence[Tensor]
-    """The last hidden states for each chunk."""
+    states: Tensor
+    """The last hidden states at the sources."""
 
-    def logits(self, chunk_number: int) -> Tensor:
+    def logits(self, chunk: slice) -> Tensor:
         with torch.no_grad():
-            return self.transform(_output_layer(self.model)(self.chunk_states[chunk_number]))
+            return self.transform(_output_layer(self.model)(self.states[chunk]))
 
 
 @dataclass(frozen=True)
@@ -144,34 +162,38 @@ class _ChunkScorer:
     """The output layer's original `forward`."""
     transform: LogitTransform
     temperature: float
-    chunk_size: int
-    chunk_rows: Sequence[Tensor]
-    """For each chunk, each target's row in the chunk's logits."""
-    chunk_targets: Sequence[Tensor]
-    """For each chunk, each target's token id."""
+    rows: npt.NDArray[np.int64]
+    """The index of each target's hidden state, in ascending order."""
+    targets: npt.NDArray[np.int64]
+    """Each target's token id."""
     teacher: _Teacher | None
 
     def score(self, states: Tensor) -> Tensor:
-        """Returns each target's log-probability and divergence, [N, 2], sorted by chunk."""
-        # The backward pass begins with the last chunk, so that chunk is kept and not recomputed.
-        *earlier_chunks, last_chunk = states.split(self.chunk_size)
+        """Returns each target's log-probability and divergence, [N, 2]."""
+        # All activations exist by now, so the chunks can be sized by what they have left.
+        size = chunk_tokens(self.transform.vocabulary, _free_bytes(states.device))
+        targets_per_chunk = np.bincount(self.rows // size).tolist()
+        *earlier_chunks, last_chunk = zip(
+            [slice(start, start + size) for start in range(0, len(states), size)],
+            states.split(size),
+            to_device(self.rows % size, states.device).split(targets_per_chunk),
+            to_device(self.targets, states.device).split(targets_per_chunk),
+            strict=True,
+        )
         scores = [
-            checkpoint(self._score_chunk, number, chunk, use_reentrant=False)
-            for number, chunk in enumerate(earlier_chunks)
+            checkpoint(self._score_chunk, *each, use_reentrant=False) for each in earlier_chunks
         ]
-        return torch.cat([*scores, self._score_chunk(len(earlier_chunks), last_chunk)])
+        # The backward pass begins with the last chunk, so that chunk is kept and not recomputed.
+        return torch.cat([*scores, self._score_chunk(*last_chunk)])
 
-    def _score_chunk(self, number: int, states: Tensor) -> Tensor:
+    def _score_chunk(self, chunk: slice, states: Tensor, rows: Tensor, targets: Tensor) -> Tensor:
         logits = self.transform(self.project(states))
-        rows = self.chunk_rows[number]
         divergence = logits.new_zeros(len(rows))
         if self.teacher is not None:
-            teacher_logits = self.teacher.logits(number)
-            divergence = reverse_kl(logits, teacher_logits, self.temperature)[rows]
+            divergence = reverse_kl(logits, self.teacher.logits(chunk), self.temperature)[rows]
         if self.temperature != 1:
             logits = logits / self.temperature
-        logprobs = logits.log_softmax(-1)[rows, self.chunk_targets[number]]
-        return torch.stack([logprobs, divergence], -1)
+        return torch.stack([logits.log_softmax(-1)[rows, targets], divergence], -1)
 
 
 def score_targets(
@@ -182,32 +204,24 @@ def score_targets(
 
     `teacher` is the model that is being distilled, if any. The logits are divided by `temperature`.
     """
-
-    def on_device(indices: npt.NDArray[np.int64]) -> Tensor:
-        return torch.from_numpy(indices).to(model.device)
-
     transform = logit_transform(model)
     project = _output_layer(model).forward
-    chunk_size = chunk_tokens(transform.vocabulary)
     # If rows share the tokens of a common prefix, one position may predict several targets. Its
     # logits are computed once, and `logit_rows` gives each target's index in `unique_sources`.
     unique_sources, logit_rows = np.unique(batch.sources, return_inverse=True)
-    chunk_order = np.argsort(logit_rows, kind="stable")  # This sorts the targets by chunk.
-    targets_per_chunk = np.bincount(logit_rows // chunk_size).tolist()
-    positions = on_device(unique_sources)
-    chunk_rows = on_device(logit_rows[chunk_order] % chunk_size).split(targets_per_chunk)
-    chunk_targets = on_device(batch.targets[chunk_order]).split(targets_per_chunk)
+    order = np.argsort(logit_rows, kind="stable")  # This sorts the targets by chunk.
+    positions = to_device(unique_sources, model.device)
     teacher_pass = None
     if teacher is not None:
         teacher_transform = logit_transform(teacher)
         with torch.no_grad():
             teacher_states = _forward(teacher, batch, positions, lambda states: states)
-            teacher_pass = _Teacher(teacher, teacher_transform, teacher_states.split(chunk_size))
+        teacher_pass = _Teacher(teacher, teacher_transform, teacher_states)
     scorer = _ChunkScorer(
-        project, transform, temperature, chunk_size, chunk_rows, chunk_targets, teacher_pass
+        project, transform, temperature, logit_rows[order], batch.targets[order], teacher_pass
     )
-    original_order = np.argsort(chunk_order)
-    scores = _forward(model, batch, positions, scorer.score)[on_device(original_order)]
+    original_order = to_device(np.argsort(order), model.device)
+    scores = _forward(model, batch, positions, scorer.score)[original_order]
     return scores[:, 0], scores[:, 1]
 
 

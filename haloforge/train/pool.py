@@ -105,7 +105,7 @@ class TrainerPool:
     ) -> None:
         self._title = title
         self.persists = persists
-        self._offloads = offloads
+        self.offloads = offloads
         self.warm = warm
         self._run: _Run | None = None
         self._held: _WorkerState | None = None
@@ -124,7 +124,7 @@ class TrainerPool:
     @property
     def is_offloaded(self) -> bool:
         """Whether running workers still hold some memory on the GPUs that the engines use."""
-        return self.is_running and self._offloads
+        return self.is_running and self.offloads
 
     @property
     def is_unloaded(self) -> bool:
@@ -146,7 +146,7 @@ class TrainerPool:
             run = self._run
             job = replace(
                 job,
-                offloads=self.persists and self._offloads,
+                offloads=self.persists and self.offloads,
                 defers_moments=self.persists and job.defers_moments,
                 unloads=self.warm and not self.persists,
             )

@@ -21,6 +21,7 @@ from haloforge.train.examples import Examples
 from haloforge.train.grouping import common_length
 from haloforge.train.plan import StepPlan, pairs_per_token
 from haloforge.train.settings import MICRO_BATCH_TOKENS, TrainSettings
+from haloforge.train.transfer import to_device
 
 Indices = npt.NDArray[np.int64]
 MicroBatches = list[list[list[list[int]]]]
@@ -117,7 +118,7 @@ class Forest(NamedTuple):
 
     def attention_mask(self, device: torch.device, dtype: torch.dtype) -> torch.Tensor:
         """Returns the mask that is added to the attention scores, [trees, 1, queries, keys]."""
-        ends = torch.from_numpy(self.ends).to(device)
+        ends = to_device(self.ends, device)
         keys = torch.arange(ends.shape[1], device=device)
         queries = keys[:, None]
         key_ends = ends[:, None, None, :]

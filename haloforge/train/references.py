@@ -26,6 +26,7 @@ import torch
 
 from haloforge.errors import InfraError
 from haloforge.train.examples import Examples
+from haloforge.train.transfer import to_device
 
 _MAX_IMPORTANCE_WEIGHT = 2.0
 """The cap on importance weights (truncated importance sampling)."""
@@ -75,10 +76,9 @@ def sampled_ratio(
     for rows, trainer_logprobs in logprobs:
         if rows:
             engine_logprobs = np.concatenate([_current_logprobs(examples, row) for row in rows])
-            log_ratio = trainer_logprobs - torch.from_numpy(engine_logprobs).to(device)
+            log_ratio = trainer_logprobs - to_device(engine_logprobs, device)
             ratio = log_ratio.exp().clamp(max=_MAX_CHECKED_RATIO).double()
-            ratio = ratio[~ratio.isnan()]
-            sums += torch.stack([torch.ones_like(ratio).sum(), ratio.sum(), (ratio**2).sum()])
+            sums += torch.stack([(~ratio.isnan()).sum(), ratio.nansum(), (ratio**2).nansum()])
     torch.distributed.all_reduce(sums)
     count, total, squares = sums.tolist()
     has_tokens_of_earlier_policies = examples.num_stale is not None
@@ -122,7 +122,7 @@ class OldLogprobsFromEngines:
         """Returns the engines' log-probabilities for the tokens of `rows`, and an importance weight
         of 1. The objective's ratio then corrects for the engines too, and is itself truncated."""
         logprobs = np.concatenate([self._examples.logprobs(row) for row in rows])
-        return torch.from_numpy(logprobs).to(self._device), 1.0
+        return to_device(logprobs, self._device), 1.0
 
 
 class OldLogprobsFromOnlyStep:
@@ -150,7 +150,7 @@ class OldLogprobsFromOnlyStep:
         weights that correct for the engines' values. `rows` must be the rows added last."""
         _, trainer_logprobs = self._micro_batches[-1]
         engine_logprobs = np.concatenate([self._examples.logprobs(row) for row in rows])
-        log_ratio = trainer_logprobs - torch.from_numpy(engine_logprobs).to(self._device)
+        log_ratio = trainer_logprobs - to_device(engine_logprobs, self._device)
         return trainer_logprobs, pool(log_ratio).exp().clamp(max=_MAX_IMPORTANCE_WEIGHT)
 
     def compare(self) -> dict[str, float] | None:
@@ -177,6 +177,7 @@ class StoredOldLogprobs:
         device: torch.device,
         older: bool = False,
     ) -> None:
+        self._device = device
         # The tokens of all rows are stored in one flat tensor, in which each row begins at this
         # index.
         self._starts = np.concatenate([[0], np.cumsum(examples.num_trained, dtype=np.int64)])
@@ -189,7 +190,7 @@ class StoredOldLogprobs:
                 tokens = self._tokens_of(rows)
                 engine_logprobs = np.concatenate([examples.logprobs(row) for row in rows])
                 both[0, tokens] = trainer_logprobs
-                both[1, tokens] = torch.from_numpy(engine_logprobs).to(device)
+                both[1, tokens] = to_device(engine_logprobs, device)
         # The rows of other workers are 0 here, so the sum gives each worker all rows.
         torch.distributed.all_reduce(both)
         self._logprobs = both[0].clone()  # A view would keep the whole tensor in memory.
@@ -211,6 +212,7 @@ class StoredOldLogprobs:
         weights = pool(self._log_ratio[tokens]).exp().clamp(max=_MAX_IMPORTANCE_WEIGHT)
         return self._logprobs[tokens], weights
 
-    def _tokens_of(self, rows: Sequence[int]) -> npt.NDArray[np.int64]:
+    def _tokens_of(self, rows: Sequence[int]) -> torch.Tensor:
         """Returns the indices of these rows' tokens in the flat tensor."""
-        return np.concatenate([np.arange(self._starts[row], self._starts[row + 1]) for row in rows])
+        indices = [np.arange(self._starts[row], self._starts[row + 1]) for row in rows]
+        return to_device(np.concatenate(indices), self._device)

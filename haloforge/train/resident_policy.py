@@ -18,9 +18,10 @@ from haloforge.model.places import on_this_node
 from haloforge.model.policy import Policy
 from haloforge.model.probe import Probe
 from haloforge.system.ray_internals import get_system_memory
-from haloforge.train.attention import BLOCK_TOKENS, may_attend_in_blocks
+from haloforge.train.attention import BLOCK_TOKENS, may_attend_in_blocks, may_use_varlen
 from haloforge.train.batching import Batcher
 from haloforge.train.distillation import load_teacher
+from haloforge.train.fused_layers import fuse_layers
 from haloforge.train.loss import supports_packed_rows, supports_prefix_trees
 from haloforge.train.offload import host_copies
 from haloforge.train.prefixes import attention_window
@@ -51,6 +52,9 @@ class ResidentPolicy:
         from haloforge.train.engine import start_engine
 
         self.engine = start_engine(base, adapter, settings, deepspeed)
+        self._on_gpu = is_gpu(self.engine.device)
+        if self._on_gpu and settings.zero_stage < 3 and not settings.load_in_4bit:
+            fuse_layers(self.engine.module)
         self.teacher: Any = None
         if teacher is not None:
             local_teacher = on_this_node(teacher)
@@ -64,8 +68,8 @@ class ResidentPolicy:
         self._on_host: dict[torch.nn.Parameter, torch.Tensor] = {}
 
     def _choose_batching(self, text: Sequence[int]) -> Batcher:
-        """Tests packed rows, then prefix trees, then attention in blocks. Returns a `Batcher` that
-        uses the layouts which passed on every rank."""
+        """Tests packed rows, then prefix trees, then attention in blocks and by `varlen_attn`.
+        Returns a `Batcher` that uses the layouts which passed on every rank."""
         models = [model for model in (self.engine, self.teacher) if model is not None]
         packs = self._on_all_ranks(all(map(supports_packed_rows, models)))
         allows_blocks = all(
@@ -86,19 +90,26 @@ class ResidentPolicy:
             attends_in_blocks = self._on_all_ranks(
                 all(supports_prefix_trees(model, text, in_blocks=True) for model in models)
             )
+        varlen = False
+        policy = self.engine.module
+        if attends_in_blocks and self._on_gpu and may_use_varlen(policy.config, policy.dtype):
+            varlen = self._on_all_ranks(
+                all(supports_prefix_trees(model, text, varlen=True) for model in models)
+            )
         if self.teacher is not None:
             self.teacher.eval()  # The layout tests above leave the teacher in training mode.
             # Trees are sized for the policy's attention window. If the teacher's window is shorter,
             # a tree's mask would let the teacher attend beyond it.
-            policy_window = attention_window(self.engine.module.config)
+            policy_window = attention_window(policy.config)
             teacher_window = attention_window(self.teacher.config)
             shares = shares and teacher_window >= policy_window
-        block_tokens = BLOCK_TOKENS["cpu" if self.engine.device.type == "cpu" else "gpu"]
+        block_tokens = BLOCK_TOKENS["gpu" if self._on_gpu else "cpu"]
         return Batcher(
-            self.engine.module.config,
+            policy.config,
             packs=packs,
             shares=shares,
             block_tokens=block_tokens if attends_in_blocks else None,
+            varlen=varlen,
         )
 
     def _on_all_ranks(self, holds: bool) -> bool:
@@ -148,6 +159,10 @@ class ResidentPolicy:
         self.teacher = None
         _free_memory()
         ctypes.CDLL(None).malloc_trim(0)  # glibc would otherwise keep small tensors' memory.
+
+
+def is_gpu(device: torch.device) -> bool:
+    return device.type != "cpu"
 
 
 def _free_memory() -> None:

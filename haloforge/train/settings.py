@@ -55,7 +55,7 @@ class LoraSettings(Section):
     shape."""
     alpha: float = Field(32, gt=0)
     """LoRA scaling parameter. The update is scaled by `alpha / rank`."""
-    dropout: float = Field(0.05, ge=0, lt=1)
+    dropout: float = Field(0.0, ge=0, lt=1)
     """Dropout probability of the LoRA layers."""
     target_modules: Annotated[list[str], Field(min_length=1)] | Literal["all-linear"] = "all-linear"
     """Names of the modules to adapt. `all-linear` means all linear layers of the language model, or

@@ -93,6 +93,9 @@ class TrainRequest:
     """The number of PyTorch threads in each worker."""
     gpus_per_worker: float = 1
     """The number of GPUs that each worker reserves, if the cluster has GPUs."""
+    gpu_fraction: float = 1.0
+    """The fraction of its GPU's memory that each worker may allocate. A trainer that needs more
+    then fails itself, instead of the engine beside it."""
     steering: Mapping[str, float] | None = None
     """Custom Ray resources that each worker reserves, which steer it to certain nodes."""
     nodes: Sequence[str] = ()
@@ -257,6 +260,7 @@ def _make_job(request: TrainRequest, data: _Data, use_gpu: bool) -> TrainJob:
         probe=tuple(probe_tokens(tokenizer_in(str(request.base_path), request.template))),
         moments=request.moments,
         defers_moments=request.defer_moments,
+        gpu_fraction=request.gpu_fraction,
     )
 
 

@@ -1,7 +1,7 @@
-# A 0.5B model on one 80 GB GPU, on which the engine and the trainer take turns.
+# A 0.5B model on one 80 GB GPU, on which the engine and the trainer both stay.
 # Not tested on GPUs. `halo-forge plan --config FILE` estimates what it needs.
 # Replace the bundled starter problems below with your own.
-# Needs an NVIDIA driver 580 or newer, 51 GB of memory and 2 GB of disk per node.
+# Needs an NVIDIA driver 580 or newer, 50 GB of memory and 2 GB of disk per node.
 # A cycle on H100s: 2 min plus trainer startup (computed, not measured).
 model: Qwen/Qwen2.5-Coder-0.5B-Instruct
 language: cpp

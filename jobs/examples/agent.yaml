@@ -15,8 +15,6 @@ train:
   batch_size: 2
   max_length: 2048  # mini-swe-agent's prompt is long
   schedule: linear
-  lora:
-    dropout: 0
 sft:
   data: data/agent/episodes.jsonl
   epochs: 1

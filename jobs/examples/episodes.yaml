@@ -19,8 +19,6 @@ train:
   batch_size: 2
   max_length: 640
   schedule: linear
-  lora:
-    dropout: 0
 sft:
   data: data/episodes/episodes.jsonl
   epochs: 1

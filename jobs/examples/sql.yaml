@@ -12,8 +12,6 @@ verify:
 train:
   batch_size: 3
   learning_rate: 3.0e-4
-  lora:
-    dropout: 0
   max_length: 384
 sft:
   data: data/sql/sft.jsonl

@@ -103,6 +103,7 @@ class GpuCluster:
     def submit(self, script, *words, settings=()):
         """Submits a script of `jobs/` as the manual says, and forgets earlier events."""
         (self.folder / "events.jsonl").write_text("")
+        (self.folder / "large-steps").unlink(missing_ok=True)
         words = [*map(str, words), *(word for each in settings for word in ("--set", each))]
         command = [RAY, "job", "submit", "--address", self.head.job_server, "--working-dir", "."]
         command += ["--submission-id", name := uuid4().hex]

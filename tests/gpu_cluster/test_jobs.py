@@ -18,6 +18,7 @@ from tests.support.runs import jsonl, sample_ids
 from tests.support.servers.object_storage import BUCKET
 
 pytestmark = [pytest.mark.ray, pytest.mark.compiler]
+NO_ROOM_FOR_BOTH = "rollout.kv_cache_gb=71"  # Even a tiny model must then take turns on 80 GB.
 
 
 def problems(path, outputs, language="python"):
@@ -56,7 +57,9 @@ def test_grpo_in_object_storage_loses_a_node_and_is_benchmarked(
     words = "--config", "jobs/grpo.yaml", "--model", drafting_model, "--output", output
     words += "--prompts", problems(tmp_path / "train.jsonl", [*"1212121212", "1 " * 9000])
     nodes = cluster.resize(1, 1)
-    job = cluster.submit("raft", *words, "--cycles", 3, "--problems-per-cycle", 4)
+    job = cluster.submit(
+        "raft", *words, "--cycles", 3, "--problems-per-cycle", 4, settings=[NO_ROOM_FOR_BOTH]
+    )
     job.wait_for(lambda: len(cluster.events("trainer trains")) == 4)
     cluster.kill_node(nodes[0])
     assert gpus_of(cluster, "trainer starts") == {f"{node}:0": 1 for node in nodes}
@@ -92,7 +95,9 @@ def test_partial_rollouts_wait_in_sleeping_engines_and_lose_a_node(
     words += "--cycles", 5, "--problems-per-cycle", 4
     nodes = cluster.resize(1, 1)
     job = cluster.submit(
-        "raft", *words, settings=["raft.max_staleness=2", "rollout.max_num_seqs=8"]
+        "raft",
+        *words,
+        settings=["raft.max_staleness=2", "rollout.max_num_seqs=8", NO_ROOM_FOR_BOTH],
     )
     job.wait_for(lambda: len(cluster.events("trainer trains")) == 6)
     cluster.kill_node(nodes[0])
@@ -103,10 +108,34 @@ def test_partial_rollouts_wait_in_sleeping_engines_and_lose_a_node(
     checked_samples(run, cycles=5, groups=4, group_size=8, max_staleness=2)
 
 
+def test_partial_rollouts_go_on_in_turns_if_staying_runs_out_of_memory(
+    cluster, drafting_model, tmp_path
+):
+    words = "--config", "jobs/grpo.yaml", "--model", drafting_model, "--output", tmp_path / "run"
+    words += "--prompts", problems(tmp_path / "train.jsonl", "12" * 10)
+    words += "--cycles", 5, "--problems-per-cycle", 4
+    [node] = cluster.resize(1)
+    job = cluster.submit(
+        "raft", *words, settings=["raft.max_staleness=2", "rollout.max_num_seqs=8"]
+    )
+    job.wait_for(lambda: len(cluster.events("trainer trains")) == 2)
+    (cluster.folder / "large-steps").touch()
+    log = job.finish()
+    assert "1 trainer stay together on 1 GPU" in log and log.count("take turns from now on") == 1
+    kinds = "trainer trains", "trainer is out of memory", "engine sleeps", "trainer offloads"
+    events = [each["event"] for each in cluster.events(*kinds)]
+    in_turns = ["engine sleeps", "trainer trains", "trainer offloads"]
+    assert events == ["trainer trains"] * 2 + ["trainer is out of memory"] + in_turns * 3
+    assert gpus_of(cluster, "engine starts") == {f"{node}:0": 1}
+    checked_samples(tmp_path / "run", cycles=5, groups=4, group_size=8, max_staleness=2)
+    assert json.loads((tmp_path / "run/cycle_5/optimizer/index.json").read_text())["steps"] == 5
+
+
 def test_the_cpp_recipe_keeps_its_colocated_trainers_through_long_cycles(
     cluster, cpp_model, tmp_path
 ):
     settings = [f"model={cpp_model}", "sft.data=starter", "sft.limit=4", "raft.cycles=2"]
+    settings.append("rollout.engine_kwargs={gpu_memory_utilization: 0.89}")  # so they take turns
     for stage in ("raft", "benchmark"):
         settings.append(f"{stage}.prompts={problems(tmp_path / f'{stage}.jsonl', '1212', 'cpp')}")
     words = "--config", "recipe/cpp-qwen", "--output", tmp_path / "run"
@@ -134,7 +163,9 @@ def test_the_mbpp_recipe_shares_one_gpu_with_its_teacher(
     assert read_result(tmp_path / "run/benchmark/raft").complete
 
 
-def test_the_rust_recipe_trains_on_what_the_compiler_has_fixed(cluster, rust_model, tmp_path):
+def test_the_rust_recipe_stays_on_its_gpus_and_trains_on_the_compilers_fixes(
+    cluster, rust_model, tmp_path
+):
     settings = [f"model={rust_model}", "sft.data=starter", "sft.limit=4", "raft.cycles=2"]
     settings += ["raft.problems_per_cycle=4", "raft.eval_prompts=null", "raft.eval_every=1"]
     for stage in ("raft", "benchmark"):
@@ -142,7 +173,10 @@ def test_the_rust_recipe_trains_on_what_the_compiler_has_fixed(cluster, rust_mod
     settings.append(f"benchmark.extra_prompts=[{problems(tmp_path / 'other.jsonl', '1', 'rust')}]")
     words = "--config", "recipe/rust-qwen", "--output", tmp_path / "run"
     cluster.resize(2)
-    cluster.submit("pipeline", *words, settings=settings).finish()
+    assert (
+        "stay together on 2 GPUs" in cluster.submit("pipeline", *words, settings=settings).finish()
+    )
+    assert not cluster.events("engine sleeps", "trainer offloads")
     records = checked_cycles(cluster, tmp_path / "run/raft")
     assert [record["selection"]["taught"] for record in records] == [2, 2]
     assert read_result(tmp_path / "run/benchmark_other/raft").complete

@@ -36,8 +36,9 @@ def configured(path, folder, *assignments):
     policy = Policy(base.name, base, None, base.digest)
     rollout = choose_swap(settings.rollout, policy, on_gpu=True, adapters_follow=True).settings
     rank = settings.train.lora.rank if rollout.policy_swap == "lora" else 0
-    sleeps = plan(settings).placement.engines_sleep
-    spec = EngineSpec(base, rollout, (2,), sleeps=sleeps, lora_rank=rank)
+    place = plan(settings).placement
+    sharing = {"sleeps": place.colocated, "left_to_trainers": place.trainer_share}
+    spec = EngineSpec(base, rollout, (2,), lora_rank=rank, **sharing)
     arguments = AsyncEngineArgs(**engine_arguments(spec, False), logprobs_mode="processed_logprobs")
     return arguments.create_engine_config(UsageContext.LLM_CLASS)
 
@@ -50,6 +51,27 @@ def described(config):
         "fused_all_reduce": config.compilation_config.pass_config.fuse_allreduce_rms,
         "cuda_graphs": config.compilation_config.cudagraph_mode.name,
     }
+
+
+def memory_share(folder, gpu_gb):
+    """The share of a GPU of this size that vLLM takes for short cycles of a 7B model."""
+    [path] = (each for each in CONFIGS if each.stem == "qwen-7b-1gpu")
+    given = "rollout.kv_cache_gb=null", "raft.problems_per_cycle=16", f"plan.gpu_memory_gb={gpu_gb}"
+    return configured(path, folder, *given).cache_config.gpu_memory_utilization
+
+
+def attends_in_one_call():
+    """Runs the real `varlen_attn` and its backward pass on tensors that have only shapes."""
+    import numpy as np
+    import torch
+
+    from haloforge.train.attention import Layout, _VarlenMask
+
+    layout = Layout(np.array([0, 1, 2, 2, 3]), np.array([5, 5, 3, 5, 5]), 1024, varlen=True)
+    query, key = (torch.empty(1, n, 5, 64, device="meta", requires_grad=True) for n in (8, 2))
+    output = _VarlenMask(layout, 4, query.device).attend(None, query, key, key, scaling=0.1)
+    output.sum().backward()
+    return [list(each.shape) for each in (output, key.grad)]
 
 
 def warm_up(config):
@@ -83,6 +105,8 @@ def main(folder):
             "cuda": current_platform.is_cuda(),
             "configs": {name: described(config) for name, config in configs.items()},
             "merging": described(merging),
+            "memory_shares": [memory_share(folder, gpu_gb) for gpu_gb in (40, 140)],
+            "attention": attends_in_one_call(),
             "compiles": [envs.VLLM_ALLREDUCE_USE_FLASHINFER, envs.VLLM_USE_FLASHINFER_SAMPLER],
             "warmed_up": warm_up(configs["qwen-7b-1gpu"]),
         }

@@ -50,11 +50,20 @@ def test_vllm_accepts_the_engines_of_each_configuration(rehearsed, path):
     settings = load_settings(path)
     assert rehearsed["configs"][path.stem] == {
         "lora_rank": 16,
-        "sleeps": plan(settings).placement.engines_sleep,
+        "sleeps": plan(settings).placement.colocated,
         "tensor_parallel": settings.rollout.tensor_parallel,
         "fused_all_reduce": False,
         "cuda_graphs": "FULL_AND_PIECEWISE",
     }
+
+
+def test_an_engine_takes_its_usual_share_in_turns_and_less_if_it_stays(rehearsed):
+    in_turns, staying = rehearsed["memory_shares"]
+    assert in_turns == 0.92 and 0.25 < staying < 0.7
+
+
+def test_torch_accepts_the_call_of_varlen_attn(rehearsed):
+    assert rehearsed["attention"] == [[1, 5, 8, 64], [1, 2, 5, 64]]
 
 
 def test_engines_that_merge_have_no_lora_layers(rehearsed):

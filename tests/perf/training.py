@@ -113,7 +113,7 @@ def bare():
     torch.set_num_threads(threads())
     dtype = getattr(torch, number_format())
     model = AutoModelForCausalLM.from_pretrained(base_path(), dtype=dtype)
-    lora = LoraConfig(r=16, lora_alpha=32, lora_dropout=0.05, target_modules="all-linear")
+    lora = LoraConfig(r=16, lora_alpha=32, target_modules="all-linear")
     model = get_peft_model(model, lora, autocast_adapter_dtype=False)
     model.train()
     ids, labels = [], []
@@ -169,7 +169,7 @@ def peer(packing):
             report_to="none",
             save_strategy="no",
         )
-        lora = LoraConfig(r=16, lora_alpha=32, lora_dropout=0.05, target_modules="all-linear")
+        lora = LoraConfig(r=16, lora_alpha=32, target_modules="all-linear")
         trainer = SFTTrainer(
             model=str(base_path()),
             args=settings,

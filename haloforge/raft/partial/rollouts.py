@@ -142,7 +142,7 @@ class PartialSampler(CycleSampler):
     @property
     def _samples_during_training(self) -> bool:
         placement = self._session.placement
-        has_dedicated_gpus = placement.gpus_per_engine > 0 and not placement.engines_sleep
+        has_dedicated_gpus = placement.gpus_per_engine > 0 and not placement.colocated
         return has_dedicated_gpus or self.run.config.overlap
 
     def _wait_for_groups(self, policy: Policy) -> list[int]:

@@ -11,6 +11,7 @@ placement:
   core_share: 1.0
   short_cycles: false
   trainers_persist: false
+  trainer_share: 0.0
 vllm:
   model: /models/model
   dtype: bfloat16

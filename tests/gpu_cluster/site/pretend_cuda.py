@@ -1,8 +1,10 @@
 """Makes haloforge take its GPU path on a node whose GPUs are only numbers in Ray.
 
-vLLM gets its CPU kernels and one process, and gloo replaces NCCL. A GPU's memory is a lock, which
-an engine holds while it is awake and a trainer while its base is loaded. A second holder runs out
-of memory. What happens is appended to `events.jsonl` in the folder PRETEND_CLUSTER.
+vLLM gets its CPU kernels and one process, and gloo replaces NCCL. A GPU's memory is a file in
+which an engine locks its share from the start while it is awake, and a trainer its share from the
+end while its base is loaded. If the shares overlap, the later one runs out of memory. What happens
+is appended to `events.jsonl` in the folder PRETEND_CLUSTER. While that folder has a file
+`large-steps`, trainers need a whole GPU, whatever was planned.
 """
 
 import fcntl
@@ -12,6 +14,7 @@ from functools import wraps
 from pathlib import Path
 
 FOLDER, NODE = Path(os.environ["PRETEND_CLUSTER"]), os.environ["PRETEND_NODE"]
+GPU_GB, PARTS = 80, 1000
 _locks = {}
 
 
@@ -26,19 +29,20 @@ def record(event, **facts):
         file.write(json.dumps({"event": event, "gpus": gpus(), "pid": os.getpid(), **facts}) + "\n")
 
 
-def allocate(who):
+def allocate(who, share):
     import torch
 
+    size = int(share * PARTS)
+    start = PARTS - size if who == "trainer" else 0
     assert gpus(), f"Ray gave the {who} no GPU"
-    for gpu in {*gpus()} - {*_locks}:
-        file = (FOLDER / f"{gpu}.lock").open("w")
+    for gpu in gpus():
+        if gpu not in _locks:
+            _locks[gpu] = (FOLDER / f"{gpu}.lock").open("w")
         try:
-            fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            fcntl.lockf(_locks[gpu], fcntl.LOCK_EX | fcntl.LOCK_NB, size, start)
         except OSError:
-            file.close()
             record(f"{who} is out of memory")
             raise torch.OutOfMemoryError(f"another process fills GPU {gpu}") from None
-        _locks[gpu] = file
 
 
 def free():
@@ -86,10 +90,20 @@ def patch_rendezvous(module):
         initialize(backend="gloo", **options)
 
 
+_job = {}
+
+
+def patch_worker(module):
+    @around(module._Worker, "__init__")
+    def begin(original, self, job, *others):
+        _job["share"] = 1 if (FOLDER / "large-steps").exists() else job.gpu_fraction
+        original(self, job, *others)
+
+
 def patch_trainer(module):
     @around(module.ResidentPolicy, "__init__")
     def load(original, self, base, adapter, settings, *others):
-        allocate("trainer")
+        allocate("trainer", _job["share"])
         original(self, base, adapter, settings, *others)
         [group] = self.engine.optimizer.param_groups
         adam = [*group["betas"], group["eps"]]
@@ -97,21 +111,23 @@ def patch_trainer(module):
 
     @around(module.ResidentPolicy, "wake")
     def wake(original, self):
-        allocate("trainer")
+        allocate("trainer", _job["share"])
         record("trainer trains")
         original(self)
 
     @around(module.ResidentPolicy, "offload")
     def offload(original, self):
         original(self)
+        record("trainer offloads")
         free()
 
 
 class SleepingLLM:
     """vLLM's `AsyncLLM` with the sleep mode that its CPU build lacks."""
 
-    def __init__(self, llm, can_sleep):
+    def __init__(self, llm, can_sleep, share):
         self._llm, self._can_sleep, self._has_weights = llm, can_sleep, True
+        self._share = share
 
     def __getattr__(self, name):
         return getattr(self._llm, name)
@@ -124,7 +140,7 @@ class SleepingLLM:
         free()
 
     async def wake_up(self):
-        allocate("waking engine")
+        allocate("waking engine", self._share)
         record("engine wakes")
 
     async def add_lora(self, adapter):
@@ -143,12 +159,15 @@ class SleepingLLM:
 
 
 def patch_engine(module):
-    asked = {}
+    asked, asked_share = {}, []
 
     @around(module, "engine_arguments")
     def with_cpu_kernels(arguments, spec, on_cpu):
         asked.update(arguments(spec, on_cpu))
         assert not on_cpu and asked["tensor_parallel_size"] == len(gpus())
+        cache_share = (spec.settings.kv_cache_gb or 0) / GPU_GB
+        asked_share[:] = [cache_share or asked.get("gpu_memory_utilization", module.VLLM_SHARE)]
+        allocate("engine", *asked_share)
         module.prepare_process(spec.cores[:1])
         os.environ["VLLM_CPU_OMP_THREADS_BIND"] = "nobind"  # all nodes share the same cores
         cpu = arguments(spec, True)
@@ -166,10 +185,9 @@ def patch_engine(module):
             torch.cuda.is_available = real
             return True
 
-        allocate("engine")
         torch.cuda.is_available = available_once
         original(self, spec)
-        self._llm = SleepingLLM(self._llm, asked["enable_sleep_mode"])
+        self._llm = SleepingLLM(self._llm, asked["enable_sleep_mode"], *asked_share)
         record("engine starts", **asked)
 
 
@@ -178,6 +196,7 @@ PATCHES = {
     "haloforge.model.precision": patch_build,
     "haloforge.store.machine": patch_machine,
     "haloforge.train.rendezvous": patch_rendezvous,
+    "haloforge.train.loop": patch_worker,
     "haloforge.train.resident_policy": patch_trainer,
     "haloforge.rollout.vllm_engine": patch_engine,
 }

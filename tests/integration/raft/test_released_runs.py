@@ -147,7 +147,9 @@ def test_runs_of_the_fifth_release_keep_its_default_lengths(tmp_path, here):
 
 
 def dropout_of(adapter):
-    return json.loads((adapter / "haloforge.json").read_text())["config"]["train"]["lora"]["dropout"]
+    return json.loads((adapter / "haloforge.json").read_text())["config"]["train"]["lora"][
+        "dropout"
+    ]
 
 
 @pytest.mark.parametrize("name", FORMAT_6_RUNS)

@@ -53,11 +53,14 @@ def row(name):
     assert found.memory.engine_gpu is not None and found.memory.trainer_gpu is not None
     place, parallel = found.placement, settings.rollout.tensor_parallel
     memory, disk = machine(name)
+    sharing = ", in turns" if place.engines_sleep else ", staying" if place.colocated else ""
+    engine_gpu = sum(found.memory.engine_gpu.values())
+    engine_gpu -= found.memory.engine_gpu.get("trainer's share", 0)
     cells = [
         f"`{name}`",
-        f"{place.engines} x {parallel}" + (", colocated" if place.engines_sleep else ""),
+        f"{place.engines} x {parallel}{sharing}",
         f"{place.trainers}" + (f", ZeRO {z}" if (z := settings.train.zero_stage) else ""),
-        f"{sum(found.memory.engine_gpu.values()) / GB:.0f}",
+        f"{engine_gpu / GB:.0f}",
         f"{found.memory.kv_sequences:,.0f} of {settings.rollout.max_model_len:,}",
         f"{sum(found.memory.trainer_gpu.values()) / GB:.0f}",
         memory,

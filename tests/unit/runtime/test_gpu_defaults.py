@@ -41,10 +41,10 @@ def planned(*assignments):
 @pytest.mark.parametrize(
     ("assignments", "checkpointing", "tokens"),
     [
-        ([], False, 6144),
+        ([], False, 8192),
         (["plan.gpu_memory_gb=48"], True, 16384),
-        (["plan.gpu_memory_gb=24"], True, 4096),
-        (["train.gradient_checkpointing=true"], True, 16384),
+        (["plan.gpu_memory_gb=24"], True, 5120),
+        (["train.gradient_checkpointing=true"], True, 12288),  # it then stays beside the engine
         (["train.micro_batch_tokens=16384"], True, 16384),
     ],
 )

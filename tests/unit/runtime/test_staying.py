@@ -55,7 +55,7 @@ def test_an_engine_leaves_room_for_a_resting_trainer(tiny_model):
 
 
 def test_trainers_end_if_engines_cannot_wake_beside_them(capsys):
-    trainers = SimpleNamespace(is_offloaded=True, persists=True)
+    trainers = SimpleNamespace(is_offloaded=True, is_running=False, persists=True)
     trainers.stop = lambda: setattr(trainers, "is_offloaded", False)
 
     def set_policy(policy):

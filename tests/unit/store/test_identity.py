@@ -15,13 +15,17 @@ from haloforge.stages import study as module
 from haloforge.stages.study import Study, study
 from haloforge.store.run import FIRST_DEFAULTS, identity_of
 from haloforge.tasks.problems import prompts_digest
-from haloforge.train.settings import LoraSettings, TrainSettings
+from haloforge.train.settings import TrainSettings
 from tests.support.paths import ROOT
+
+
+class Lora(BaseModel):
+    rank: int = 16
 
 
 class Toy(BaseModel):
     epochs: int = 3
-    lora: LoraSettings = LoraSettings()
+    lora: Lora = Lora()
 
 
 class NewToy(Toy):
@@ -30,7 +34,7 @@ class NewToy(Toy):
 
 def test_only_what_is_not_at_its_default_is_told():
     assert identity_of(Toy()) == {}
-    told = identity_of(Toy(epochs=4, lora=LoraSettings(rank=8)))
+    told = identity_of(Toy(epochs=4, lora=Lora(rank=8)))
     assert told == {"epochs": 4, "lora": {"rank": 8}}
     assert identity_of(Toy(epochs=4), {"epochs"}) == {}
 

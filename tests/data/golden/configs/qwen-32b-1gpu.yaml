@@ -11,6 +11,7 @@ placement:
   core_share: 1.0
   short_cycles: false
   trainers_persist: false
+  trainer_share: 0.0
 vllm:
   model: /models/model
   dtype: bfloat16
@@ -57,6 +58,9 @@ deepspeed:
     stage: 0
   zero_force_ds_cpu_optimizer: false
   steps_per_print: 1000000000
+  timers:
+    throughput:
+      enabled: false
 nodes:
 - engines: 1
   trainers: 1
