@@ -70,15 +70,15 @@ def rates_of_proof(path: Path, model: str | None) -> tuple[dict[str, float], Gpu
         ) from None
 
 
-def measured_rates(run: Path) -> dict[str, float]:
-    """Returns the rates of a RAFT run, averaged over all its cycles.
+def measured_rates(run: Path, skipped: int = 0) -> dict[str, float]:
+    """Returns the rates of a RAFT run, averaged over its cycles after the `skipped` first ones.
 
     Because sampling and judging overlap, the engines' rate is a lower bound and the verifiers' rate
     is unknown.
     """
     path = run / STATISTICS
     try:
-        records = json.loads(path.read_text())
+        records = json.loads(path.read_text())[skipped:]
         config = yaml.safe_load((run / CONFIG).read_text())
         engines, trainers = _workers(run, config)
         sampled = [r for r in records if r["generated_tokens"] and r["tokens_per_second"]]

@@ -20,6 +20,7 @@ from typing import Any
 import click
 
 from haloforge.config import load_settings
+from haloforge.config.plan import PlanSettings
 from haloforge.doctor.gpu_use import Reading, measure_speed, use_during, watching_gpus
 from haloforge.model.adapter import recorded_versions
 from haloforge.plan.fit import plan
@@ -86,10 +87,10 @@ def _run(name: str, arguments: Sequence[str], readings: Sequence[Reading]) -> di
 
 def _measurements(run: Path, readings: Sequence[Reading]) -> dict[str, Any]:
     """Returns what the pipeline in `run` took, beside what `halo-forge plan` estimates for it."""
-    settings = with_local_gpus(load_settings(run / CONFIG))
-    rates = measured_rates(run / "raft")
-    lengths = settings.plan.model_copy(update={"answer_tokens": rates["answer"]})
-    planned = plan(settings.model_copy(update={"plan": lengths}))
+    settings = load_settings(run / "raft" / CONFIG)
+    rates = measured_rates(run / "raft", skipped=1)  # The first cycle starts the workers.
+    this_machine = PlanSettings(answer_tokens=rates["answer"])
+    planned = plan(with_local_gpus(settings.model_copy(update={"plan": this_machine})))
     phases = {name: use_during(readings, times) for name, times in _phases(run).items()}
     measurements = {
         "model": settings.model,

@@ -48,8 +48,8 @@ class RolloutSettings(Section):
     """Number of GPUs per engine (the tensor parallel size)."""
     placement: Literal["auto", "disaggregated", "colocated"] = "auto"
     """How engines and trainers use the GPUs. With `disaggregated`, each has its own. With
-    `colocated`, they take turns on the same GPUs, and engines sleep during training. `auto` is
-    `colocated` if `engines` is null, an engine fits on one GPU, and `raft.overlap` is off."""
+    `colocated`, each GPU has one of each, and they take turns in its memory unless both fit. `auto`
+    is `colocated` if `engines` is null, an engine fits on one GPU, and `raft.overlap` is off."""
     policy_swap: Literal["auto", "merge", "lora"] = "auto"
     """How engines load an adapter. `merge` merges it into the base model. `lora` applies it
     unmerged, which makes each token somewhat slower. `auto` is `lora` on GPUs and `merge` on CPUs.

@@ -6,9 +6,9 @@ worker runs. The other files fall into these groups:
 - Settings: `settings`, `deepspeed_json`, `deepspeed_config`.
 - From rows to micro-batches: `record`, `examples`, `plan`, `grouping`, `batching`, `prefixes`.
 - The loss: `objectives`, `loss`, `references`, `kl`, `distillation`, `output_layer`, `attention`,
-  `row_reader`.
+  `row_reader`, `transfer`.
 - The model on a worker: `model`, `lora_targets`, `engine`, `deepspeed_import`, `resident_policy`,
-  `offload`, `probe`.
+  `fused_layers`, `offload`, `probe`.
 - Starting workers and talking to them: `pool`, `jobs`, `progress_actor`, `controller`,
   `rendezvous`.
 - Saving and resuming: `checkpoint`, `engine_state`, `optimizer_moments`, `attempts`.

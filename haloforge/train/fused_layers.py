@@ -11,6 +11,7 @@ import torch
 from peft.tuners import lora
 from torch import Tensor
 from torch.nn.functional import linear, rms_norm
+from transformers.models.llama.modeling_llama import LlamaRMSNorm
 
 _ADAPTER = "default"  # This is PEFT's name for a model's only adapter.
 
@@ -35,19 +36,17 @@ def _is_plain_lora(module: Any) -> bool:
 def _lora_forward(layer: Any, states: Tensor) -> Tensor:
     """Adds the adapter's output inside its second matrix product. PEFT writes that output, scales
     it, and then adds it."""
-    rows = states.flatten(0, -2)
+    rows = states.reshape(-1, states.shape[-1])
     output = layer.base_layer(rows)
     if not layer.disable_adapters:
         low_rank = linear(layer.lora_dropout[_ADAPTER](rows), layer.lora_A[_ADAPTER].weight)
         output.addmm_(low_rank, layer.lora_B[_ADAPTER].weight.T, alpha=layer.scaling[_ADAPTER])
-    return output.view(*states.shape[:-1], -1)
+    return output.view(*states.shape[:-1], output.shape[-1])
 
 
 def _is_plain_norm(module: Any) -> bool:
     """Returns whether `module` is the RMS norm of Llama. Each family of transformers has a copy of
     that class, but some have changed it, so the code itself is compared."""
-    from transformers.models.llama.modeling_llama import LlamaRMSNorm
-
     code = getattr(type(module).forward, "__code__", None)
     usual = LlamaRMSNorm.forward.__code__
     parts = ("co_code", "co_names", "co_consts")

@@ -85,7 +85,7 @@ def train_worker(config: dict[str, Any]) -> None:
             continue
         torch.set_num_threads(job.threads)
         if torch.cuda.is_available():
-            torch.cuda.set_per_process_memory_fraction(job.gpu_fraction)
+            torch.cuda.set_per_process_memory_fraction(job.gpu_fraction, context.get_local_rank())
         try:
             with explaining_out_of_memory(job.settings):
                 resident = _Worker(job, rank, context.get_world_size(), resident).run()

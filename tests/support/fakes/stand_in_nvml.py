@@ -28,6 +28,7 @@ int nvmlDeviceGetCudaComputeCapability(void *gpu, int *major, int *minor) {
     *major = 9, *minor = 0;
     return 0;
 }
+int nvmlDeviceGetUtilizationRates(void *gpu, unsigned *percent) { *percent = 75; return 0; }
 int nvmlDeviceGetComputeMode(void *gpu, int *mode) { *mode = 0; return 0; }
 int nvmlDeviceGetComputeRunningProcesses_v3(void *gpu, unsigned *count, struct process *found) {
     if (FREE_GB > 79) { *count = 0; return 0; }
