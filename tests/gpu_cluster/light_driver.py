@@ -38,7 +38,7 @@ class LightEngine:
     async def set_policy(self, policy):
         return 0.0
 
-    fetch = ready = sleep = stop = facts
+    fetch = ready = sleep = pause = stop = facts
 
 
 class PlacedError(Exception):
