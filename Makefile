@@ -140,10 +140,13 @@ test-gpu-cluster: $(TOOLS) sandbox
 	$(BIN)/python -m pytest -n $(WORKERS) --dist worksteal tests/gpu_cluster
 
 # Runs the libraries of the GPU pins as far as they go without a GPU. They get an environment of their
-# own (9 GB), from which anything that is not pinned is removed.
+# own (9 GB), from which anything that is not pinned is removed. It gets only the test tools that
+# these tests need, since others could hide a missing package.
 GPU_VENV := .venv-gpu
 test-gpu-pins:
 	$(MAKE) venv STACK=gpu VENV=$(GPU_VENV) ONLY_PINS="--exact --requirement cluster/requirements-uv.txt"
+	grep -E "^(hypothesis|pytest-timeout)==" cluster/requirements-test.txt \
+	  | $(GPU_VENV)/bin/uv pip install --quiet --python $(GPU_VENV)/bin/python --no-deps --requirement -
 	$(GPU_VENV)/bin/python -m pytest tests/gpu_pins
 
 # Jobs and launchers on five hosts made of Linux namespaces, and the container images. Both need root.
