@@ -61,6 +61,8 @@ _COMMANDS_THAT_NEED_OUTPUT = (
 # These command-line options may name a file of problems. `verify --references FILE` checks the
 # reference solutions of the problems in FILE.
 _PROBLEM_FILE_OPTIONS = ("source", "problems", "references")
+# `env prepare` reads these files of a folder, even if Git ignores them.
+_INSTALLED_FROM = ("*.lock", "*-lock.*", "go.sum", "go.work*", "*.jar", "*.h", "*.h[hpx]*")
 _BUNDLED_DATA = ("starter", "formulas", "suite")
 
 
@@ -68,9 +70,11 @@ def job_of(stage: str, arguments: tuple[str, ...]) -> "tuple[Job, Settings]":
     """Returns the job that runs `stage` with `arguments`, and the job's settings.
 
     Invalid arguments raise the same errors as in the stage's command. Raises InputError if an
-    output would be deleted with the job, or if an address contains a secret.
+    output would be deleted with the job, if an address contains a secret, or if a problem's project
+    has a link to a file outside of it.
     """
     from haloforge.stages.submit import Job, attached_to, check_clones, check_secrets, named_files
+    from haloforge.verify.project.folders import checked_listing
 
     if stage not in STAGES:
         raise InputError(f"unknown stage '{stage}'; known: {', '.join(STAGES)}")
@@ -102,6 +106,13 @@ def job_of(stage: str, arguments: tuple[str, ...]) -> "tuple[Job, Settings]":
     # Problems may refer to projects and databases, which must be uploaded with them.
     attachments = [path for file in problem_files for path in attached_to(file)]
     files = named_files([*user_inputs, *attachments])
+    for folder in filter(Path.is_dir, map(Path, attachments)):
+        checked_listing(folder)  # This refuses the projects that a local run refuses.
+    # `data mine` and `env prepare` take a project's folder as an argument.
+    arguments_named = _strings_in([options.get("source"), options.get("manifests")])
+    may_be_projects = {*map(Path, attachments), *map(Path, arguments_named)}
+    projects = tuple(path for path in files if path in may_be_projects and path.is_dir())
+    keep = _INSTALLED_FROM if stage == "env" else options.get("keep", ())
     server = settings.ray.address or ""
     # `redacted` changes an address only if it has a secret, which must not be uploaded.
     if options.get("config") in files and redacted(server) != server:
@@ -109,7 +120,7 @@ def job_of(stage: str, arguments: tuple[str, ...]) -> "tuple[Job, Settings]":
             f"{options['config']}: ray.address holds a password, which would be uploaded with the "
             "job; remove the address from this file, and use RAY_ADDRESS or --address"
         )
-    return Job(stage, words, files), settings
+    return Job(stage, words, files, projects, keep), settings
 
 
 def _problem_sources(options: dict[str, Any], settings: "Settings") -> set[str | None]:

@@ -2,8 +2,9 @@
 
 A stage is a haloforge command, such as `sft` or `raft`. The upload contains this package, so that
 the job runs the submitter's code. It also contains the files that the command or its settings name
-by a relative path. Absolute paths and URIs are read on the cluster. Outputs must be absolute paths
-or URIs, because a job's working folder is deleted when the job ends.
+by a relative path, without the secrets in their folders (`uploads.py`). Absolute paths and URIs are
+read on the cluster. Outputs must be absolute paths or URIs, because a job's working folder is
+deleted when the job ends.
 
 Environment variables are not sent, because Ray stores and displays them with the job. Set tokens
 and keys in the environment in which the nodes start.
@@ -37,6 +38,7 @@ import haloforge
 from haloforge.errors import InfraError, InputError, ResourceError
 from haloforge.files.streams import read_objects
 from haloforge.schema import digest
+from haloforge.stages.uploads import files_to_upload
 from haloforge.store.outputs import sidecar_path
 from haloforge.store.storage import check_address
 from haloforge.system.commit import COMMIT_FILE, source_commit
@@ -56,7 +58,6 @@ _TRIES = 3  # The number of attempts to submit a job, or to read the end of its 
 _JOB_SERVER_PORT = 8265
 _ADDRESS_VARIABLES = ("RAY_API_SERVER_ADDRESS", "RAY_ADDRESS")
 _HEADERS_VARIABLE = "RAY_JOB_HEADERS"
-_SKIPPED_FOLDERS = {"__pycache__", ".mypy_cache", ".ruff_cache", ".pytest_cache", ".git"}
 _LOGGERS = ("dashboard.modules.dashboard_sdk", "dashboard.modules.job.sdk", "_private.runtime_env")
 # Requests raise these errors if the job server is unreachable, or a proxy responds in its place.
 _CONNECTION_ERRORS = (OSError, RuntimeError, ValueError, aiohttp.ClientError)
@@ -81,12 +82,21 @@ class Job:
     """The arguments of the job's command line."""
     files: tuple[Path, ...] = ()
     """The relative paths of the files and folders to upload."""
+    projects: tuple[Path, ...] = ()
+    """The folders among `files` that hold projects. Only what their snapshots keep is uploaded."""
+    keep: tuple[str, ...] = ()
+    """Patterns of paths in `projects` to upload, although a snapshot would leave them out."""
+
+    def uploaded(self) -> list[Path]:
+        """Returns the relative path of each of the user's files that the job gets."""
+        return [
+            file for path in self.files for file in files_to_upload(path, self.projects, self.keep)
+        ]
 
     @cached_property
     def name(self) -> str:
         """The prefix of the job's id. It depends only on the command line and the files."""
-        uploaded = (file for path in self.files for file, _ in _files(path, path))
-        contents = (sha256(file.read_bytes()).hexdigest() for file in uploaded)
+        contents = (sha256(file.read_bytes()).hexdigest() for file in self.uploaded())
         return f"{self.stage}-{digest(*self.words, *contents)[:8]}"
 
     @property
@@ -199,9 +209,8 @@ def stage_upload(job: Job, folder: Path) -> int:
     Raises InputError above MAX_UPLOAD_MB, naming the largest files."""
     package = Path(haloforge.__file__).parent
     # This maps the path of each file in the upload to the file that it is copied from.
-    copies = {target: source for source, target in _files(package, Path(package.name))}
-    for path in job.files:
-        copies |= {target: source for source, target in _files(path, path)}
+    copies = {file.relative_to(package.parent): file for file in files_to_upload(package)}
+    copies |= {file: file for file in job.uploaded()}
     sizes = {target: source.stat().st_size for target, source in copies.items()}
     total = sum(sizes.values())
     if total > MAX_UPLOAD_MB * 2**20:
@@ -218,14 +227,6 @@ def stage_upload(job: Job, folder: Path) -> int:
     if commit := source_commit():
         (folder / haloforge.__name__ / COMMIT_FILE).write_text(commit)
     return total
-
-
-def _files(path: Path, target: Path) -> Iterator[tuple[Path, Path]]:
-    """Yields each file at or below `path`, paired with its destination at or below `target`."""
-    for file in [path, *sorted(path.rglob("*"))]:
-        relative = file.relative_to(path)
-        if file.is_file() and not _SKIPPED_FOLDERS.intersection(relative.parts):
-            yield file, target / relative
 
 
 def _zip_folder(folder: Path) -> Path:

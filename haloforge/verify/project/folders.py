@@ -71,14 +71,20 @@ def project_snapshot(location: str) -> Path:
     if is_snapshot(location):
         return Path(location)
     with project_folder(location) as folder:
-        listing = Listing(folder)
-        for name, reason in listing.left_out.items():
-            if reason == OUTSIDE and (folder / name).is_file():
-                raise InputError(
-                    f"{folder / name}: a link to a file outside of the project is not allowed; "
-                    "replace the link with a copy of the file"
-                )
-        return snapshot_of(listing.tree())
+        return snapshot_of(checked_listing(folder).tree())
+
+
+def checked_listing(folder: Path) -> "Listing":
+    """Returns the listing of a problem's project. Raises InputError if the project is too large, or
+    has a link to a file outside of it."""
+    listing = Listing(folder)
+    for name, reason in listing.left_out.items():
+        if reason == OUTSIDE and (folder / name).is_file():
+            raise InputError(
+                f"{folder / name}: a link to a file outside of the project is not allowed; "
+                "replace the link with a copy of the file"
+            )
+    return listing
 
 
 def archive_snapshot(archive: str) -> Path:
@@ -223,8 +229,12 @@ class Listing:
         is_built = path.name in output_folders or os.access(path / "CMakeCache.txt", os.F_OK)
         if is_installed(path) or (is_built and path.is_dir()):
             return BUILT
-        is_secret = _SECRET_NAME.fullmatch(path.name) or (path.is_file() and _is_private_key(path))
-        return SECRET if is_secret else ""
+        return SECRET if is_secret(path) else ""
+
+
+def is_secret(path: Path) -> bool:
+    """Returns whether a file or folder is named like one with credentials, or is a private key."""
+    return bool(_SECRET_NAME.fullmatch(path.name)) or (path.is_file() and _is_private_key(path))
 
 
 def is_installed(path: Path) -> bool:

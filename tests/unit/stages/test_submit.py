@@ -321,3 +321,66 @@ def test_tasks_are_prepared_on_the_cluster_since_their_clones_are_not_uploaded(h
     (here / "tasks.report.jsonl").write_text("")
     job, _ = job_of("raft", ("--prompts", "tasks.jsonl", "--output", "/shared/raft"))
     assert job.files == (Path("tasks.jsonl"), Path("tasks.report.jsonl"))
+
+
+KEY = "-----BEGIN OPENSSH PRIVATE KEY-----\nb3BlbnNzaA\n"
+SECRETS = {".env": "TOKEN=1", "id_rsa": KEY, "credentials.json": "{}", "deploy/notes": KEY}
+
+
+def write(folder, files):
+    for name, text in files.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(text)
+
+
+def uploaded(here, stage, *arguments):
+    """The user's files in the job's folder."""
+    job, _ = job_of(stage, arguments)
+    folder = here / "upload"
+    shutil.rmtree(folder, ignore_errors=True)
+    stage_upload(job, folder)
+    names = {str(path.relative_to(folder)) for path in folder.rglob("*") if path.is_file()}
+    return {name for name in names if not name.startswith("haloforge/")}
+
+
+@pytest.fixture
+def calc(here):
+    """A project with secrets and an ignored file, and `p.jsonl` with a problem in it."""
+    files = {"src/calc.py": "", ".gitignore": "local.cfg\n*.lock\n", "local.cfg": "", "uv.lock": ""}
+    write(here / "calc", files | SECRETS)
+    row = {"prompt": "x", "project": "calc", "test_command": "pytest", "solution_files": ["a.py"]}
+    (here / "p.jsonl").write_text(json.dumps(row))
+    return here / "calc"
+
+
+RAFT_ON_CALC = ("raft", "--prompts", "p.jsonl", "--output", "/s")
+CALC = {"calc/src/calc.py", "calc/.gitignore"}
+
+
+def test_of_a_project_only_what_its_snapshot_keeps_is_uploaded(here, calc):
+    assert uploaded(here, *RAFT_ON_CALC) == {"p.jsonl", *CALC}
+    (calc / ".haloforge-keep").write_text("local.cfg\n")
+    (calc / "lib").symlink_to("src")
+    kept = {"calc/.haloforge-keep", "calc/local.cfg", "calc/lib/calc.py"}
+    assert uploaded(here, *RAFT_ON_CALC) == {"p.jsonl", *CALC, *kept}
+
+
+def test_a_project_that_is_an_argument_is_uploaded_without_its_secrets(here, calc):
+    assert uploaded(here, "env", "mine", "calc") == {*CALC, "calc/uv.lock"}
+    mine = ("prepare", "mine", "calc", "--output", "/s/p.jsonl")
+    assert uploaded(here, *mine) == CALC
+    assert uploaded(here, *mine, "--keep", "local.cfg") == {*CALC, "calc/local.cfg"}
+
+
+def test_a_project_with_a_link_out_of_it_is_not_submitted(here, calc):
+    (here / "private.txt").write_text("x")
+    (calc / "link").symlink_to(here / "private.txt")
+    with pytest.raises(InputError, match="calc/link: a link to a file outside of the project"):
+        uploaded(here, *RAFT_ON_CALC)
+
+
+def test_no_other_folder_gives_its_secrets_but_ignored_weights_go_along(here):
+    write(here / "model", {".gitignore": "*.safetensors", "model.safetensors": ""} | SECRETS)
+    (here / "model" / "link").symlink_to(".env")
+    names = uploaded(here, "raft", "--checkpoint", "model", "--output", "/s")
+    assert names == {"model/.gitignore", "model/model.safetensors"}
