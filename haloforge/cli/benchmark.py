@@ -266,7 +266,8 @@ def _measure(
     from haloforge.tasks.benchmark_problems import with_long_context
 
     measured = []
-    output_root = run_folder(output) if output else None
+    has_subfolders = len(models) > 1 or None not in by_suite
+    output_root = run_folder(output, of_benchmarks=has_subfolders) if output else None
     # The shared engines need a context that is long enough for every suite.
     with session_without_training(with_long_context(settings, by_suite.values()), local) as session:
         # A resumed benchmark must keep the default model that it began with.

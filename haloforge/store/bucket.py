@@ -108,6 +108,15 @@ class Bucket:
             if info.type == pafs.FileType.File
         }
 
+    def read(self, name: str) -> bytes:
+        """Returns the content of the small file `name`, which is relative to `root`."""
+
+        def read() -> bytes:
+            with self.store.open_input_stream(f"{self.root}/{name}", compression=None) as stream:
+                return bytes(stream.read())
+
+        return self.ask(read)
+
     def upload(self, file: BinaryIO, at: str) -> pafs.FileInfo:
         """Uploads all of `file` in parts to the path `at`, and returns the stored file's metadata.
 
@@ -117,7 +126,8 @@ class Bucket:
         file.seek(0)
         num_bytes = 0
         piece = file.read(_UPLOAD_PART_BYTES)
-        with self._store_for(len(piece)).open_output_stream(at) as stream:
+        # By default, pyarrow compresses and decompresses files with names such as `*.gz`.
+        with self._store_for(len(piece)).open_output_stream(at, compression=None) as stream:
             while piece:
                 num_bytes += stream.write(piece)
                 stream.flush()  # Without a flush, all parts would stay in memory.
@@ -156,8 +166,9 @@ class Bucket:
         def copy(name: str) -> None:
             path = folder / name
             path.parent.mkdir(parents=True, exist_ok=True)
+            store = self._store_for(sizes[name])
             with (
-                self._store_for(sizes[name]).open_input_stream(f"{self.root}/{name}") as stream,
+                store.open_input_stream(f"{self.root}/{name}", compression=None) as stream,
                 replacing(path) as file,
             ):
                 shutil.copyfileobj(stream, file, _DOWNLOAD_PART_BYTES)

@@ -17,6 +17,7 @@ keeps renewing. `Lease.check` raises an error if another driver has taken the le
 """
 
 import json
+import re
 import threading
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, nullcontext, suppress
@@ -39,8 +40,9 @@ PARTIAL = ".partial"
 INDEX = ".remote.json"
 """The file, in the local copy, that records the size and time of each stored file."""
 _NEVER_UPLOADED = (INDEX, ".lock")
-_RUN_MARKERS = (IDENTITY, IDENTITY + CORRUPT, SECONDS, PARTIAL)
-"""A folder in object storage is recognised as a run if it contains one of these files."""
+_RUN_MARKERS = (IDENTITY, IDENTITY + CORRUPT, SECONDS)
+"""A folder in object storage is recognised as a run if one of these files is at its top."""
+_ARCHIVED = re.compile(r"\.old-\d+(?=/)")  # Matches the suffix of an archived folder in a path.
 _OPTIONAL = (LOGS, TENSORBOARD, REPORT)  # A run continues even if these outputs fail to upload.
 # A stored file's size in bytes and its modification time in whole seconds.
 _Stamp = list[int]
@@ -49,13 +51,13 @@ _remotes: dict[Path, "Remote"] = {}
 """The stored runs that this process has opened, by the folder of their local copy."""
 
 
-def run_folder(place: str | Path) -> Path:
+def run_folder(place: str | Path, of_benchmarks: bool = False) -> Path:
     """Returns the local folder in which to work on the run at `place`.
 
     For a local path, this is the path itself. For an address in object storage, it is an up-to-date
     local copy, and this process takes the run's lease. Raises InputError if another driver is using
     the run or if the address holds something other than a run, and InfraError if the storage does
-    not respond.
+    not respond. With `of_benchmarks`, the address may hold a subfolder for each model or suite.
     """
     if "://" not in str(place):
         require_persistent_output(place)
@@ -64,7 +66,7 @@ def run_folder(place: str | Path) -> Path:
     folder = (cache_folder() / "runs" / digest(uri, options)).resolve()
     if folder not in _remotes:
         remote = Remote(f"{uri}{options}", folder)
-        remote.check_ours()
+        remote.check_ours(of_benchmarks)
         remote.lease.take()
         try:
             remote.pull()
@@ -211,18 +213,39 @@ class Remote:
         suffix = "" if name == "." else f"/{name}"
         return f"{place}{suffix}{self._options}"
 
-    def check_ours(self) -> None:
-        """Raises InputError if the address holds files that do not belong to a run.
+    def check_ours(self, of_benchmarks: bool = False) -> None:
+        """Raises InputError unless the address is empty or is one run's folder. With
+        `of_benchmarks`, it may also consist of the folders of benchmarks.
 
-        Such files would be downloaded, and might be overwritten in the storage.
+        Other files would be downloaded, and might be overwritten or deleted in the storage.
         """
         # Do not retry, so that a wrong bucket name or key is reported immediately.
-        names = self._list_files(patient=False)
-        if names and not any(name.rpartition("/")[2] in _RUN_MARKERS for name in names):
+        names = self._bucket.files(patient=False).keys() - {LEASE}
+        if names.intersection(_RUN_MARKERS):
+            return
+        # The archiving of a run was interrupted. Without the copy, the marker is an adapter's.
+        if PARTIAL in names and self._list_files(f"{self._root}.old-1"):
+            return
+        foreign = self._outside_benchmarks(names) if of_benchmarks else names
+        if foreign:
             raise InputError(
-                f"{self.uri}: holds '{min(names)}', and is not a haloforge run; use an empty "
+                f"{self.uri}: holds '{min(foreign)}', and is not a haloforge run; use an empty "
                 "location for the output"
             )
+
+    def _outside_benchmarks(self, names: set[str]) -> set[str]:
+        """Returns the `names` that belong to no benchmark in a subfolder or to its archived copy.
+        The lease of a subfolder is among them, because another driver may be working there."""
+        folders = tuple(
+            _ARCHIVED.sub("", name).removesuffix(IDENTITY)
+            for name in names
+            if name.endswith(f"/{IDENTITY}") and _may_be_benchmark(self._bucket.read(name))
+        )
+        return {
+            name
+            for name in names
+            if name.endswith(f"/{LEASE}") or not _ARCHIVED.sub("", name).startswith(folders)
+        }
 
     def push(self, path: Path, patient: bool | None = None) -> None:
         """Uploads the file `path`, which atomically replaces any older version.
@@ -403,6 +426,14 @@ def _read_index(path: Path) -> dict[str, _Stamp]:
         for line in path.read_text().splitlines():
             stamps.update(json.loads(line))
     return stamps
+
+
+def _may_be_benchmark(identity: bytes) -> bool:
+    """Returns whether a run's identity is a benchmark's, or is too corrupt to tell."""
+    try:
+        return bool(dict(json.loads(identity)).get("what") == "benchmark")
+    except (ValueError, TypeError):
+        return True
 
 
 def _is_partial_marker(name: str) -> bool:

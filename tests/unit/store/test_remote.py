@@ -1,5 +1,6 @@
 """Run folders in object storage: what counts there after any stop."""
 
+import gzip
 import json
 from itertools import pairwise
 from pathlib import Path
@@ -248,3 +249,62 @@ def test_a_folder_is_fetched_once(folder, tmp_path):
         got = fetch(address, tmp_path / "node" / "abc")
         assert (got / INFO_FILE).read_text() == INFO_FILE
     assert {path.name for path in (tmp_path / "node").iterdir()} == {"abc", "abc.lock"}
+
+
+def put(root, files):
+    for name, text in files.items():
+        (root / name).parent.mkdir(parents=True, exist_ok=True)
+        (root / name).write_text(text)
+
+
+def files_in(root):
+    return {str(p.relative_to(root)): p.read_text() for p in root.rglob("*") if p.is_file()}
+
+
+IN_MID_UPLOAD = {
+    "a/run.json": '{"what": "raft"}',
+    f"a/cycle_3_final/{PARTIAL}": "",
+    "a/cycle_3_final/adapter_model.safetensors": "weights",
+}
+BENCHMARKS = {
+    "base/mbpp/run.json": '{"what": "benchmark"}',
+    "base/mbpp/results.json": "{}",
+    "raft/mbpp/run.json": '{"what": "benchmark"}',
+}
+
+
+@pytest.mark.parametrize("mistyped", ["runs", "runs/a/cycle_3_final"])
+def test_an_output_above_or_inside_another_run_deletes_nothing(store, tmp_path, mistyped):
+    put(tmp_path / "runs", IN_MID_UPLOAD)
+    with pytest.raises(InputError, match="is not a haloforge run; use an empty location"):
+        run_folder(f"file://{tmp_path}/{mistyped}")
+    assert files_in(tmp_path / "runs") == IN_MID_UPLOAD
+    assert len(list(tmp_path.rglob("adapter_model.safetensors"))) == 1  # nor is it downloaded
+
+
+def test_benchmarks_of_several_models_resume_in_their_subfolders(store, tmp_path):
+    half_archived = {f"raft/mbpp.old-1/{PARTIAL}": "", "raft/mbpp.old-1/config.yaml": ""}
+    put(tmp_path / "scores", BENCHMARKS | half_archived)
+    with pytest.raises(InputError, match="is not a haloforge run"):
+        run_folder(f"file://{tmp_path}/scores")
+    folder = run_folder(f"file://{tmp_path}/scores", of_benchmarks=True)
+    assert files_in(folder).keys() == {*BENCHMARKS, remote.INDEX}
+
+
+@pytest.mark.parametrize("other", [IN_MID_UPLOAD, {"data.jsonl": ""}, {"base/mbpp/.lease": "{}"}])
+def test_benchmarks_share_their_output_with_nothing_else(store, tmp_path, other):
+    put(tmp_path / "scores", BENCHMARKS | other)
+    with pytest.raises(InputError, match=f"holds '{min(other)}', and is not a haloforge run"):
+        run_folder(f"file://{tmp_path}/scores", of_benchmarks=True)
+    assert files_in(tmp_path / "scores") == BENCHMARKS | other
+
+
+def test_a_compressed_file_is_stored_and_fetched_as_it_is(folder, store, tmp_path):
+    packed = gzip.compress(b"tokens" * 100)
+    made = adapter(folder)
+    (made / "vocabulary.gz").write_bytes(packed)
+    move_durably(made, folder / "cycle_1_final")
+    with store.open_input_file(f"{BUCKET}/run/cycle_1_final/vocabulary.gz") as file:
+        assert file.read() == packed
+    fetched = fetch(f"{RUN}/cycle_1_final", tmp_path / "node" / "abc")
+    assert (fetched / "vocabulary.gz").read_bytes() == packed
