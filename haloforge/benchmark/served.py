@@ -4,6 +4,7 @@ The server generates the completions, and haloforge's verifiers judge them as us
 the benchmark's sampling settings, unless the user overrides them in the `generate` settings.
 """
 
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from haloforge.benchmark.results import MeasureSettings
@@ -11,6 +12,7 @@ from haloforge.config import Settings
 from haloforge.config.generate import GenerateSettings
 from haloforge.errors import InfraError, InputError, ResourceError
 from haloforge.model.policy import Policy
+from haloforge.model.run_model import run_model
 from haloforge.runtime.sampling.server_source import ModelServer, ServerSource
 from haloforge.runtime.sampling.source import SamplingJob, external_policy
 from haloforge.runtime.session import Session
@@ -39,6 +41,24 @@ def policy_to_measure(session: Session, name: str | None) -> Policy:
     shown = f"served-{server.backend.model.replace('/', '--')}"
     # `external_policy` makes a placeholder without files, which supplies the fields of `Policy`.
     return ServedPolicy(**vars(external_policy(shown, server.digest)), server=server)
+
+
+def policies_to_measure(session: Session, names: Sequence[str | None]) -> list[Policy]:
+    """Returns the models to benchmark. A run that stands for the model that it began with is left
+    out if that model is named too."""
+    policies = [policy_to_measure(session, name) for name in names]
+    unimproved = [bool(name and run_model(name).start_of) for name in names]
+    known = {each.digest for each, is_run in zip(policies, unimproved, strict=True) if not is_run}
+    kept = []
+    for name, policy, is_run in zip(names, policies, unimproved, strict=True):
+        if is_run and policy.digest in known:
+            session.report.say(
+                f"benchmark: no cycle of {name} beat {policy.name}, so that is measured only once"
+            )
+        else:
+            known.add(policy.digest)
+            kept.append(policy)
+    return kept
 
 
 def ask_and_judge(

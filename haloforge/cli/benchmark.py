@@ -259,7 +259,7 @@ def _measure(
     if not local:
         say_starting(settings)
     from haloforge.benchmark.measure import begun_in, benchmark_all, output_folders
-    from haloforge.benchmark.served import policy_to_measure
+    from haloforge.benchmark.served import policies_to_measure
     from haloforge.runtime.local_session import session_without_training
     from haloforge.store.remote import run_folder
     from haloforge.store.storage import require_persistent_output
@@ -272,7 +272,7 @@ def _measure(
     with session_without_training(with_long_context(settings, by_suite.values()), local) as session:
         # A resumed benchmark must keep the default model that it began with.
         session.resumes = None if fresh else begun_in(output_root, next(iter(by_suite)))
-        policies = [policy_to_measure(session, name) for name in models or [None]]
+        policies = policies_to_measure(session, models or [None])
         folders_by_suite = {
             suite: output_folders(policies, output_root, suite) for suite in by_suite
         }

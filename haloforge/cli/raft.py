@@ -222,7 +222,7 @@ def _as_prompted(problem: "Problem", settings: "Settings") -> dict[str, Any]:
     the settings. They also include the given start of the completion, if there is one.
     """
     from haloforge.model.adapter import INFO_FILE, read_info
-    from haloforge.model.names import model_in
+    from haloforge.model.run_model import model_in
     from haloforge.tasks.problems import answer_start
 
     name = settings.raft.checkpoint or settings.model

@@ -17,7 +17,8 @@ from haloforge.export.files import companions
 from haloforge.model.adapter import INFO_FILE, read_info
 from haloforge.model.bases import is_revision
 from haloforge.model.card import correct_card
-from haloforge.model.names import is_model, model_in
+from haloforge.model.policy import resolve_policy
+from haloforge.model.run_model import is_model, run_model
 from haloforge.store.layout import PROBE
 
 Upload = dict[str, Path | bytes]
@@ -49,7 +50,13 @@ def upload_of(model: str) -> Upload:
     Raises InputError if `model` is neither, or if a text file still contains a secret or a local
     path after cleaning.
     """
-    path = Path(model_in(model)).expanduser().resolve()
+    meant = run_model(model)
+    path = Path(meant.name).expanduser().resolve()
+    if meant.start_of and not (is_model(path) and resolve_policy(model).folder):
+        raise InputError(
+            f"{model}: no cycle beat {meant.name}, which RAFT began with, so this run has no "
+            "trained model to upload; to upload a cycle's model anyway, name its folder"
+        )
     if path.is_file():
         with path.open("rb") as file:
             if file.read(4) != b"GGUF":

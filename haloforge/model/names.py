@@ -1,4 +1,4 @@
-"""Checks `--model` before any slow work starts, and finds the model in a run's folder."""
+"""Checks `--model` before any slow work starts."""
 
 from difflib import get_close_matches
 from pathlib import Path
@@ -6,9 +6,10 @@ from pathlib import Path
 from haloforge.errors import InputError
 from haloforge.model.bases import check_name, is_pinned
 from haloforge.model.former_default import FORMER_DEFAULT_MODEL
+from haloforge.model.run_model import is_model, run_model
+from haloforge.model.run_model import model_in as model_in
 from haloforge.model.tokenizer import NEEDS_TEMPLATE, TEKKEN
-from haloforge.store.layout import BEST_RECORD, FINAL, IDENTITY, RunFolder
-from haloforge.store.run import peek_record
+from haloforge.store.layout import IDENTITY
 
 _OUTPUT_FOLDERS = ("models", "runs")
 """haloforge's default output folders. A name that starts with one is a path, and not a hub id."""
@@ -16,43 +17,13 @@ _HUB_TIMEOUT_S = 5.0
 _TEMPLATE_FILES = ("tokenizer_config.json", "chat_template.jinja", "chat_template.json")
 
 
-def model_in(name: str) -> str:
-    """Returns the path of the trained model if `name` is a run's folder, and otherwise `name`
-    itself.
-
-    For SFT, that is the final model. For RAFT, it is the best cycle, or else the last one. For a
-    pipeline, RAFT's model is preferred to SFT's.
-    """
-    folder = Path(name).expanduser()
-    if "://" in name or not folder.is_dir() or is_model(folder):
-        return name
-    for stage in ("", "raft", "sft"):  # The empty name stands for the folder itself.
-        run = folder / stage
-        for model in _model_folders(run):
-            if is_model(run / model):
-                return str(Path(name, stage, model))
-    return name
-
-
-def _model_folders(run: Path) -> list[str]:
-    """Returns the subfolders of `run` that may hold its model, with the preferred one first."""
-    folders = [FINAL]  # SFT saves its model here.
-    best_cycle = peek_record(run / BEST_RECORD).get("model")
-    if best_cycle:
-        folders.append(best_cycle)
-    newest_first = reversed(RunFolder(run).trained())
-    return folders + [cycle.adapter.name for cycle in newest_first]
-
-
-def is_model(folder: Path) -> bool:
-    """Returns whether the folder holds an adapter or a whole model."""
-    return any((folder / name).is_file() for name in ("adapter_config.json", "config.json"))
-
-
 def check_model(name: str) -> None:
     """Raises InputError if `name` is a folder without a model, a mistyped path, an id that does not
     exist on the Hugging Face hub, or a hub model without a usable chat format."""
-    folder = Path(model_in(name)).expanduser()
+    model = run_model(name)
+    if model.start_of:  # `resolve_policy` checks this model, because that needs its digest.
+        return None
+    folder = Path(model.name).expanduser()
     # haloforge's short names for known models and storage URLs need no lookup on the hub.
     # `check_name` checks only the form of a name.
     if is_pinned(name) or name == FORMER_DEFAULT_MODEL or "://" in name:

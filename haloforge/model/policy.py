@@ -16,8 +16,8 @@ from haloforge.model.adapter import INFO_FILE, find_info, read_info
 from haloforge.model.architecture import config_in, require_unquantised
 from haloforge.model.bases import Base, at_revision, files_digest, resolve_base
 from haloforge.model.merge import merge
-from haloforge.model.names import model_in
 from haloforge.model.probe import Probe, read_probe
+from haloforge.model.run_model import run_model, starting_digest
 from haloforge.model.tokenizer import TemplateOptions
 from haloforge.schema import digest
 from haloforge.store.remote import address_of, cached_remote_folder
@@ -126,11 +126,25 @@ def resolve_policy(name: str, base_called: Callable[[str], Base] = resolve_base)
     """Returns the policy that `name` refers to.
 
     `name` is an adapter's folder or address, or any model that `base_called` resolves, including a
-    fully trained one. A run's folder refers to the model that the run trained. Raises InputError if
-    the adapter's base model has changed since the adapter was trained.
+    fully trained one. A run's folder refers to the model that its summary names (`run_model`).
+    Raises InputError if the adapter's base model has changed since the adapter was trained, or if
+    a run's model is the one that it began with, and that has changed.
     """
-    # A run's folder is replaced by the folder of the model that it trained.
-    name = model_in(name)
+    model = run_model(name)
+    if model.start_of is None:
+        return _policy_called(model.name, base_called)
+    reason = f"model '{name}': no cycle beat {model.name}, which RAFT began with"
+    try:
+        policy = _policy_called(model.name, base_called)
+    except InputError as error:
+        raise InputError(f"{reason}, but that cannot be loaded: {error}") from None
+    if policy.digest != starting_digest(model.start_of):
+        raise InputError(f"{reason}, but that has changed since; name the model that you want")
+    return policy
+
+
+def _policy_called(name: str, base_called: Callable[[str], Base]) -> Policy:
+    """Returns the policy of an adapter or a whole model."""
     folder = cached_remote_folder(name) if "://" in name else Path(name).expanduser()
     if not (folder / "adapter_config.json").is_file():
         base = base_called(name)

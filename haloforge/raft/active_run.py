@@ -133,6 +133,8 @@ class ActiveRun:
         # cycle, the run's files already describe a later one, and are left alone.
         if number >= self._policies.newest:
             held_out.link_best()
+            if run.config.eval_prompts is None and not was_done:
+                held_out.forget_best()
             record = self.statistics.add(number, held_out.scores)
             best = held_out.best.cycle if held_out.scores else 0
             self._policies.delete_older(number, run.config.keep_adapters, best)

@@ -17,6 +17,7 @@ from haloforge.raft.scores import CycleScore as CycleScore
 from haloforge.raft.scores import comparable, fallen, last_gain
 from haloforge.runtime.session import Session
 from haloforge.store.layout import BEST, BEST_RECORD, START_EVAL, CycleFolder
+from haloforge.store.remote import delete_if_remote
 from haloforge.store.run import write_atomic
 from haloforge.tasks.benchmark_problems import eval_settings as eval_settings
 
@@ -102,6 +103,15 @@ class HeldOutEvaluator:
         mean = round(self.best.estimate.mean, 4)
         record = {"cycle": cycle, "model": model, self.best.measure: mean}
         write_atomic(self._run / BEST_RECORD, json.dumps(record, indent=2) + "\n")
+
+    def forget_best(self) -> None:
+        """Removes `best` and `best.json`, which say nothing about cycles that were trained after
+        the run was resumed without validation problems."""
+        (self._run / BEST).unlink(missing_ok=True)
+        record = self._run / BEST_RECORD
+        if record.is_file():
+            record.unlink()
+            delete_if_remote(record)
 
     @property
     def best(self) -> CycleScore:

@@ -13,7 +13,8 @@ import yaml
 from haloforge.model.bases import BUNDLED, default_base, is_revision, resolve_base
 from haloforge.model.former_default import FORMER_DEFAULT_MODEL, FORMER_DIGEST
 from haloforge.model.policy import Policy, resolve_policy
-from haloforge.store.layout import CONFIG, IDENTITY
+from haloforge.model.run_model import run_model, starting_digest
+from haloforge.store.layout import CONFIG, IDENTITY, RunFolder
 from haloforge.store.run import stored_identity
 
 FORMER_GPU_DEFAULT = "Qwen/Qwen2.5-Coder-7B"
@@ -31,11 +32,18 @@ def policy_of_run(name: str, run: Path | None) -> Policy:
     """Returns the policy called `name`.
 
     The name `smollm2-135m` used to mean a 4-bit copy of that model. If the run in the folder `run`
-    began with that copy, the name still resolves to it.
+    began with that copy, the name still resolves to it. Likewise, the folder of a RAFT run that
+    never beat its starting policy used to mean its last cycle.
     """
     # BUNDLED is the name `smollm2-135m`, and FORMER_DEFAULT_MODEL is the name of its 4-bit copy.
     if name == BUNDLED and run is not None and _began_with_4_bit_copy(run):
         return resolve_policy(name, lambda _: resolve_base(FORMER_DEFAULT_MODEL))
+    unimproved = run_model(name).start_of
+    if unimproved and run is not None and starting_digest(run):
+        for cycle in RunFolder(unimproved).trained()[-1:]:
+            last = resolve_policy(str(cycle.adapter))
+            if last.digest == starting_digest(run):
+                return last
     return resolve_policy(name)
 
 

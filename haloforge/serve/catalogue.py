@@ -6,7 +6,8 @@ with or without an adapter. Each has a `digest` that identifies its weights. To 
 find the `Base` or `Policy` that it refers to, which may download the model.
 
 For example, the source `mine=models/raft` gives the models `mine/latest`, `mine/cycle_1_final` and
-so on. Their base model is served too, under its Hub id.
+so on, and `mine/best` if the run has validation problems. Their base model is served too, under its
+Hub id.
 """
 
 import re
@@ -19,9 +20,9 @@ from typing import NamedTuple
 
 from haloforge.errors import HaloforgeError, InputError
 from haloforge.model.bases import Base, at_revision, check_name, resolve_base
-from haloforge.model.names import is_model
 from haloforge.model.policy import Policy, resolve_policy
-from haloforge.store.layout import IDENTITY, cycle_of
+from haloforge.model.run_model import is_model, model_in, run_model
+from haloforge.store.layout import BEST, BEST_RECORD, IDENTITY, cycle_of
 
 LATEST = "latest"
 """The alias of a run's newest adapter."""
@@ -39,6 +40,11 @@ class Source(NamedTuple):
     @property
     def folder(self) -> Path:
         return Path(self.model)
+
+    @property
+    def prefix(self) -> str:
+        """The start of the names of a run's models."""
+        return f"{self.name}/" if self.name else ""
 
     def __str__(self) -> str:
         return f"{self.name}={self.model}" if self.name else self.model
@@ -148,7 +154,7 @@ class Catalogue:
             self._lock.release()
 
     def firsts(self) -> list[Served]:
-        """Returns one model per source. For a run folder, that is its latest adapter."""
+        """Returns one model per source. For a run folder, that is `best`, or else `latest`."""
         self.models()
         return [models[0] for models in self._models_by_source.values() if models]
 
@@ -185,10 +191,16 @@ class Catalogue:
         models = [served for source in self._sources for served in self._models_of(source)]
         if self.faults and not models:
             raise InputError(next(iter(self.faults.values())))
+        for source in self._sources:
+            # Clients that name no model would otherwise get a worse one.
+            if source.prefix + BEST in self.faults:
+                raise InputError(self.faults[source.prefix + BEST])
         # A base model that is itself a source keeps the name that it has there. The base of an
         # adapter is added under its default name, unless it is one of those.
         named_bases = {
-            served.name: served.policy for served in models if served.policy.adapter is None
+            served.name: served.policy
+            for served in models
+            if served.policy.adapter is None and served.name == served.base
         }
         bases = dict(named_bases)
         for served in models:
@@ -249,14 +261,15 @@ class Catalogue:
         if not _is_run(source.folder):
             yield self._model(source.name or _default_name(source.model), None, source.model)
             return
-        prefix = f"{source.name}/" if source.name else ""
+        prefix = source.prefix
         adapters: list[Served] = []
         adapters_by_cycle: dict[int, Served] = {}
         for config in sorted(source.folder.glob("*/adapter_config.json")):
             adapter = config.parent
-            if adapter.suffix == ".tmp":  # The adapter is still being moved into place.
+            # An adapter with this suffix is still being moved into place.
+            if adapter.suffix == ".tmp" or adapter.name == BEST:
                 continue
-            # A link, such as `best`, is an alias of the adapter that it points to.
+            # A link is an alias of the adapter that it points to.
             real_name = prefix + adapter.resolve().name if adapter.is_symlink() else None
             name = prefix + adapter.name
             try:
@@ -269,11 +282,27 @@ class Catalogue:
             # Only the adapter that a training cycle itself wrote can be the run's latest one.
             if (cycle := cycle_of(adapter)) and cycle.adapter == adapter:
                 adapters_by_cycle[cycle.number] = served
+        # The run's own model comes first, because clients that name no model get the first one.
+        if (source.folder / BEST_RECORD).is_file() or is_model(source.folder / BEST):
+            try:
+                yield self._best(source, adapters)
+            except (HaloforgeError, OSError) as error:
+                self.faults[prefix + BEST] = str(error)
         if adapters_by_cycle:
             newest = adapters_by_cycle[max(adapters_by_cycle)]
-            # `latest` comes first, because clients that name no model get the first model.
             yield Served(prefix + LATEST, newest.name, newest.base, newest.policy)
         yield from adapters
+
+    def _best(self, source: Source, adapters: Sequence[Served]) -> Served:
+        """Returns the alias `best` of a run: one of its `adapters`, or the model it began with."""
+        policy = resolve_policy(source.model, self._cached_base)
+        base = self._base_name(policy.base, self._bases)
+        if policy.adapter is None:
+            # A base model is served with the chat template of its adapters.
+            policy = replace(policy, base=adapters[0].policy.base) if adapters else policy
+            return Served(source.prefix + BEST, base, base, policy)
+        called = BEST if run_model(source.model).start_of else policy.adapter.name
+        return Served(source.prefix + BEST, source.prefix + called, base, policy)
 
     def _model(self, name: str, real_name: str | None, model: str) -> Served:
         """Resolves `model`, to be served as `name`. Only an alias has a `real_name`."""
@@ -327,10 +356,10 @@ def _parse_source(text: str, check: bool) -> Source:
         check_name(model)
         # Every run has an IDENTITY file, so this is a run's folder that has no adapter.
         if folder.is_dir() and (folder / IDENTITY).exists():
-            if full_models := sorted(folder.glob("*/config.json")):
+            if any(folder.glob("*/config.json")):
                 raise InputError(
                     f"{model}: this run trained all weights, so it has no adapters; serve one of "
-                    f"its models, such as {full_models[-1].parent}"
+                    f"its models, such as {model_in(model)}"
                 )
             raise InputError(
                 f"{model}: no cycle of this run has been trained yet, so it has no adapter to "

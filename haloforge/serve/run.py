@@ -152,7 +152,7 @@ def _check_policies(session: Session, catalogue: Catalogue) -> None:
     """Checks that the engines really apply the trained weights of the models that the user named.
 
     An engine must reproduce the log-probabilities that the trainer stored for a short text, the
-    model's `probe`. For a run's folder, only the latest adapter is checked here.
+    model's `probe`. For a run's folder, only its first model is checked here.
 
     Raises InfraError if a model's trained weights have no effect or the wrong effect in the engine.
     Other models are checked by each replica when a request first names them.

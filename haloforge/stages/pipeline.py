@@ -107,7 +107,9 @@ class _Pipeline:
                 after_sft = self._clock.time("sft", lambda: sft(session, base, output / "sft"))
                 results["sft"] = self._benchmark("sft", after_sft)
             last = self._clock.time("raft", lambda: _run_raft(session, after_sft, output / "raft"))
-        best = best_policy(output / "raft", after_sft) if settings.raft.eval_prompts else last
+        # This is the model that the pipeline's folder stands for (model/run_model.py).
+        has_best = (output / "raft" / BEST_RECORD).is_file()
+        best = best_policy(output / "raft", after_sft) if has_best else last
         raft_result = self._benchmark("raft", best)
         if settings.control:
             results["control"] = self._benchmark("control", self._control(after_sft, rival=last))

@@ -94,7 +94,9 @@ def test_the_full_pipeline_from_rust_problems_to_three_compared_models(tmp_path)
 
     cycles = json.loads((tmp_path / "models" / "raft" / "raft_statistics.json").read_text())
     assert [cycle["training"]["rows"] for cycle in cycles] == [4, 4]
-    assert len(results(tmp_path / "scores")) == 3
+    # A run that no cycle improved stands for the SFT model, which is measured once.
+    best = json.loads((tmp_path / "models" / "raft" / "best.json").read_text())
+    assert len(results(tmp_path / "scores")) == (3 if best["model"] else 2)
 
 
 @pytest.mark.parametrize(

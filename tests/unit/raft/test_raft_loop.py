@@ -207,3 +207,12 @@ def test_the_report_knows_cycles_and_phases(begun, monkeypatch):
         ([], phases, ["cycle 2"], "train"),
         ([("cycle 1", "4 kept")], phases, [], "train"),
     ]
+
+
+def test_the_best_cycle_is_forgotten_once_a_cycle_is_trained_without_a_score(begun):
+    run = begun(4, 6, 5)
+    run.go(cycles=2, eval_prompts="x.jsonl")
+    run.go(cycles=2)
+    assert run.best == "cycle_1_final" and (run.output / "best.json").is_file()
+    run.go(cycles=3)
+    assert not {"best", "best.json"} & {path.name for path in run.output.iterdir()}

@@ -19,7 +19,8 @@ from haloforge.data.plan import plan
 from haloforge.data.prepare import prepare, preview
 from haloforge.data.sources import find_source
 from haloforge.errors import InputError
-from haloforge.model.names import check_model, model_in
+from haloforge.model.names import check_model
+from haloforge.model.run_model import model_in
 from haloforge.model.trained_on import record_questions
 from haloforge.schema import Problem, digest_of
 from haloforge.stages.preflight import check_pipeline
