@@ -26,6 +26,12 @@ from haloforge.cli.starting import say_starting
     is_flag=True,
     default=None,
 )
+@setting(
+    "serve.allow_anonymous",
+    "Start without HALOFORGE_API_KEY even if other machines can reach --host.",
+    is_flag=True,
+    default=None,
+)
 @click.option(
     "--detach",
     is_flag=True,

@@ -12,7 +12,7 @@ class ServeSettings(Section):
     """Base models, adapters or RAFT run folders to serve. A run's new adapters are served as they
     appear. Write `NAME=MODEL` to choose a model's name."""
     host: str = "127.0.0.1"
-    """Address to listen on."""
+    """Address to listen on. One that other machines can reach needs a key in HALOFORGE_API_KEY."""
     port: int = Field(8000, ge=1, le=65535)
     """Port to listen on."""
     require_key: bool = False
@@ -53,6 +53,8 @@ class ServeSettings(Section):
     allow_hosts: list[str] = []
     """Host names other than `host` that the server accepts without an API key, such as the name of
     a reverse proxy."""
+    allow_anonymous: bool = False
+    """Start without an API key even if other machines can reach `host`."""
 
     @model_validator(mode="after")
     def _check(self) -> "ServeSettings":

@@ -6,7 +6,6 @@ models that clients can request, and a `Policy` is a base model with an optional
 optional deployment of judges runs the tests that a client sends with its request.
 """
 
-import os
 import warnings
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
@@ -30,6 +29,7 @@ from haloforge.rollout.vllm_engine import engine_arguments, lora_capacity
 from haloforge.rollout.vllm_failures import require_cpu_kernels, require_importable
 from haloforge.runtime.nodes import Nodes
 from haloforge.schema import digest
+from haloforge.serve.access import api_key, check_access
 from haloforge.serve.catalogue import Catalogue
 from haloforge.serve.ingress import Ingress, ServedBase, digest_of, http_app, with_routes
 from haloforge.serve.server import MERGED, AdapterServer
@@ -41,7 +41,6 @@ from haloforge.tasks.chat import end_of_turn_ids, ensure_template
 if TYPE_CHECKING:
     from ray.serve import Application
 
-API_KEY = "HALOFORGE_API_KEY"
 # The ingress only forwards tokens. By default Ray would reserve a whole CPU, and a laptop may have
 # only two.
 _INGRESS_CPUS = 0.1
@@ -68,14 +67,11 @@ def app(arguments: Mapping[str, Any]) -> "Application":
     Raises InputError for invalid settings, and ResourceError if the replicas do not fit.
     """
     settings = load_settings(None, arguments)
+    # The file's `http_options` choose the address, which is unknown here and public by default.
+    check_access(settings.serve, host="0.0.0.0")
     catalogue = Catalogue(settings.serve.models)
     room = Nodes(settings, Report()).room_for_later_replicas(len(catalogue.bases()))
     return build(settings, catalogue, room)
-
-
-def api_key() -> str | None:
-    """Returns the API key from the environment, or None if it is not set."""
-    return os.environ.get(API_KEY, "").strip() or None
 
 
 def build(
@@ -86,9 +82,8 @@ def build(
     `room` gives the resources that each replica reserves, and `gpu_memory_gb` the size of a GPU.
     Raises InputError if there is no model, or if a required API key is missing.
     """
+    check_access(settings.serve)
     key = api_key()
-    if key is None and settings.serve.require_key:
-        raise InputError(f"serve.require_key is set, but {API_KEY} is empty; set it to an API key")
     bases = {}
     deployments = {}
     for name, policy in catalogue.bases().items():

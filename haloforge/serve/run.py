@@ -17,10 +17,11 @@ from ray.serve.schema import ApplicationStatus, ApplicationStatusOverview
 from haloforge.console.quiet import loggers_to_files
 from haloforge.errors import InfraError, InputError, ResourceError, first_line
 from haloforge.runtime.session import Session
-from haloforge.serve.app import API_KEY, api_key, build
+from haloforge.serve.access import api_key
+from haloforge.serve.app import build
 from haloforge.serve.catalogue import Catalogue
 from haloforge.serve.replica import RefusedError
-from haloforge.system.host_header import EVERYWHERE, LOCAL
+from haloforge.system.host_header import EVERYWHERE
 from haloforge.system.ray_internals import _get_global_client
 
 APPLICATION = "haloforge"
@@ -105,10 +106,6 @@ def _listen(session: Session) -> str:
         raise ResourceError(
             f"Ray Serve already listens at {actual.host}:{actual.port} on this cluster; use "
             f"--host {actual.host} --port {actual.port}, or run Ray's `serve shutdown`"
-        )
-    if host not in LOCAL and api_key() is None:
-        session.report.say(
-            f"warning: anyone who reaches {host} can use the server; set {API_KEY} to require a key"
         )
     # A wildcard address such as 0.0.0.0 is shown as one that a client can connect to.
     host = "127.0.0.1" if host in EVERYWHERE else host

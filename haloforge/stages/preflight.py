@@ -20,6 +20,7 @@ from haloforge.raft.curriculum import read_history
 from haloforge.raft.stage_settings import raft_sampling, raft_training
 from haloforge.runtime.toolchains import check_problems
 from haloforge.schema import Problem
+from haloforge.serve.access import check_access
 from haloforge.store.layout import IDENTITY
 from haloforge.store.storage import is_served, require_persistent_output
 from haloforge.tasks import format_5
@@ -188,9 +189,11 @@ def check_suites(
 
 
 def check_serve(settings: Settings) -> None:
-    """Raises InputError if no model to serve is named, or if a named model is invalid."""
+    """Raises InputError if no model to serve is named, if a named model is invalid, or if the
+    server needs an API key and has none."""
     if not settings.serve.models:
         raise InputError("no model to serve was given; use --model, or set serve.models")
+    check_access(settings.serve)
     from haloforge.serve.catalogue import Catalogue
 
     Catalogue(settings.serve.models)

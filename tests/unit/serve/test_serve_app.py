@@ -164,6 +164,15 @@ def test_no_key_where_one_is_required(monkeypatch, tiny_model):
         deployments(tiny_model, serve__require_key=True)
 
 
+def test_a_config_file_of_ray_serve_needs_a_key(monkeypatch, tiny_model):
+    from haloforge.serve.app import app
+
+    monkeypatch.delenv("HALOFORGE_API_KEY", raising=False)
+    monkeypatch.setattr("haloforge.runtime.nodes.living", lambda: LAPTOP)
+    with pytest.raises(InputError, match="could use the server, because HALOFORGE_API_KEY is"):
+        app({"serve.models": [str(tiny_model)]})
+
+
 def addresses(app):
     """Those of ours, and what FastAPI adds by itself."""
     found = [

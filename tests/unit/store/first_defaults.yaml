@@ -242,3 +242,4 @@ GenerateSettings.extra_body: {}
 GenerateSettings.check_context: true
 BenchmarkSettings.extra_prompts: []
 VerifySettings.compiler_fixes: false
+ServeSettings.allow_anonymous: false
