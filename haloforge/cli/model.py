@@ -181,6 +181,6 @@ def push_command(model: str, repo: str, public: bool, dry_run: bool, as_json: bo
     to_stderr(f"For the {'public' if public else 'private'} repository {repo}:")
     for name, size in sizes.items():
         to_stderr(f"  {name} ({size:,} bytes)")
-    address = None if dry_run else push(upload, repo, public)
+    address = None if dry_run else push(upload, repo, public, to_stderr)
     tree = {"repo": repo, "public": public, "files": sizes, "url": address}
     show(as_json, lambda: tree, lambda: address or "Nothing was sent.")

@@ -1,12 +1,13 @@
 """Uploads an adapter, a model or a GGUF file to the Hugging Face hub.
 
 Only the files that are needed to load the model are sent, with its card and licence. The paths and
-settings of the training machine are removed from them.
+settings of the training machine are removed from them. The upload replaces the model that the
+repository held before.
 """
 
 import json
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from http import HTTPStatus
 from pathlib import Path
 from typing import Any
@@ -38,6 +39,12 @@ _UNCHANGED_FILES = re.compile(
 _CLEANED_FILES = re.compile(
     rf"(?:\w+_)?config\.json|chat_template\.jinja|README\.md|{re.escape(INFO_FILE)}"
 )
+# Matches weights and their indexes, in each format that transformers or PEFT would load.
+_WEIGHT_FILES = re.compile(
+    r"(?:adapter_|pytorch_)?model(?:-\d+-of-\d+)?\.(?:safetensors|bin)(?:\.index\.json)?"
+)
+# These files describe a model, but do not affect how it loads.
+_DOCUMENTS = re.compile(r"README\.md|LICEN[SC]E.*|NOTICE.*")
 # Matches the config keys that may hold a path, such as `_name_or_path` and `vocab_file`.
 _PATH_KEYS = re.compile(r".*(?:name_or_path|_file)")
 # Matches a Hugging Face token (`hf_...`) or an API key (`sk-...`).
@@ -72,7 +79,32 @@ def upload_of(model: str) -> Upload:
     if not is_model(path):
         raise InputError(f"{model}: expected a GGUF file, or a folder with an adapter or a model")
     correct_card(path)  # Earlier releases named the wrong base model in some model cards.
-    return dict(_files(path))
+    upload = dict(_files(path))
+    if not _has_weights(upload):
+        raise InputError(f"{path}: the folder has no weights in the safetensors format to upload")
+    return upload
+
+
+def _has_weights(upload: Upload) -> bool:
+    return any(map(_WEIGHT_FILES.fullmatch, upload))
+
+
+def _outdated(stored: Iterable[str], upload: Upload) -> list[str]:
+    """Returns the `stored` files of an earlier model that `upload` does not overwrite.
+
+    Loaders would prefer them: an `adapter_config.json` to a whole model, and `model.safetensors` to
+    shards. A GGUF file is loaded by its name, so it neither replaces a model nor is replaced.
+    """
+    if not _has_weights(upload):
+        return []
+    model_files = (_WEIGHT_FILES, _UNCHANGED_FILES, _CLEANED_FILES)
+    return [
+        name
+        for name in sorted({*stored} - upload.keys())
+        if "/" not in name
+        and any(pattern.fullmatch(name) for pattern in model_files)
+        and not _DOCUMENTS.fullmatch(name)
+    ]
 
 
 def _files(folder: Path) -> Iterator[tuple[str, Path | bytes]]:
@@ -134,23 +166,32 @@ def _checked(path: Path, text: str) -> bytes:
     return text.encode()
 
 
-def push(upload: Upload, repository: str, public: bool) -> str:
-    """Sends `upload` in one commit, and returns the repository's URL.
+def push(
+    upload: Upload, repository: str, public: bool, say: Callable[[str], None] = lambda _: None
+) -> str:
+    """Sends `upload` and deletes the files of an earlier model in one commit, and returns the
+    repository's URL. `say` gets a line that names the deleted files.
 
     Raises InputError if the hub refuses the upload, or if the repository is public and `public` is
     false. Raises InfraError if the hub fails or cannot be reached.
     """
     from httpx2 import HTTPError
-    from huggingface_hub import CommitOperationAdd, HfApi
+    from huggingface_hub import CommitOperationAdd, CommitOperationDelete, HfApi
     from huggingface_hub.errors import HfHubHTTPError, HFValidationError, OfflineModeIsEnabled
 
     api = HfApi()
     try:
         address = api.create_repo(repository, private=not public, exist_ok=True)
-        if not (public or api.repo_info(address.repo_id).private):
+        info = api.repo_info(address.repo_id)
+        if not (public or info.private):
             raise InputError(f"{repository} exists and is public; add --public to upload to it")
-        files = [CommitOperationAdd(name, content) for name, content in upload.items()]
-        api.create_commit(address.repo_id, files, commit_message="Upload with haloforge")
+        outdated = _outdated((file.rfilename for file in info.siblings or ()), upload)
+        if outdated:
+            say(f"Deleting the files of the earlier model: {', '.join(outdated)}")
+        added = [CommitOperationAdd(name, content) for name, content in upload.items()]
+        deleted = [CommitOperationDelete(name) for name in outdated]
+        changes: list[CommitOperationAdd | CommitOperationDelete] = [*added, *deleted]
+        api.create_commit(address.repo_id, changes, commit_message="Upload with haloforge")
     except HFValidationError as error:
         reason = first_line(error).removesuffix(" Use `repo_type` argument if needed.")
         raise InputError(f"--repo {repository}: {reason}") from None

@@ -17,7 +17,8 @@ class _Hub(BaseHTTPRequestHandler):
 
     def do_GET(self):
         name = self.path.partition("?")[0].removeprefix("/api/models/")
-        self._send(200, {"id": name, "private": self.server.private[name]})
+        siblings = [{"rfilename": each} for each in self.server.files.get(name, ())]
+        self._send(200, {"id": name, "private": self.server.private[name], "siblings": siblings})
 
     def do_PUT(self):
         content = self._body()
@@ -55,6 +56,8 @@ class _Hub(BaseHTTPRequestHandler):
                     files[line["value"]["path"]] = base64.b64decode(line["value"]["content"])
                 elif line["key"] == "lfsFile":
                     files[line["value"]["path"]] = hub.large[line["value"]["oid"]]
+                elif line["key"] == "deletedFile":
+                    del files[line["value"]["path"]]
             commit = "0" * 40
             self._send(
                 200, {"commitUrl": f"{hub.url}/{found[1]}/commit/{commit}", "commitOid": commit}

@@ -65,3 +65,28 @@ def test_a_secret_or_a_path_in_the_card_stops_it(adapter, line):
     (adapter / "README.md").write_text(f"# Mine\n{line.format(adapter)}\n")
     with pytest.raises(InputError, match=r"README\.md, line 2: the line contains a"):
         upload_of(str(adapter))
+
+
+def test_a_second_model_leaves_nothing_of_the_first_that_a_loader_would_prefer(adapter, tmp_path):
+    shards = ["model-00001-of-00002.safetensors", "model-00002-of-00002.safetensors"]
+    sharded = {*shards, "model.safetensors.index.json", "config.json"}
+    (tmp_path / "merged").mkdir()
+    for name in sharded:
+        (tmp_path / "merged" / name).write_text("{}")
+    others = {"LICENSE", "notes.txt", "m.gguf", "v1/adapter_config.json"}
+    with model_hub() as hub:
+        assert pushed(hub, adapter, "--repo", "me/a").returncode == 0
+        hub.files["me/a"] |= dict.fromkeys([*others, "model.safetensors", "pytorch_model.bin"], b"")
+        done = pushed(hub, tmp_path / "merged", "--repo", "me/a")
+        assert done.returncode == 0, done.stderr
+        assert hub.files["me/a"].keys() == {*sharded, *others, "README.md"}
+        assert "Deleting the files of the earlier model: adapter_config.json, " in done.stderr
+        (tmp_path / "q8.gguf").write_bytes(b"GGUF")
+        assert pushed(hub, tmp_path / "q8.gguf", "--repo", "me/a").returncode == 0
+        assert hub.files["me/a"].keys() == {*sharded, *others, "README.md", "q8.gguf"}
+
+
+def test_a_folder_whose_weights_would_not_be_sent_is_refused(adapter):
+    (adapter / "adapter_model.safetensors").rename(adapter / "adapter_model.bin")
+    with pytest.raises(InputError, match="has no weights in the safetensors format"):
+        upload_of(str(adapter))
