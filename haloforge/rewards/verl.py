@@ -126,8 +126,7 @@ def _judge_completion(
         verl_conventions["prelude"] = joined_preludes(PRELUDE, problem.prelude)
     [judged] = judge([completion], [problem.model_copy(update=verl_conventions)], settings)
     if judged.verdict.outcome is Outcome.PROBLEM_ERROR:
-        # A completion can cause a problem error, so this must not end the run. The completion gets
-        # 0, because verl cannot skip a sample.
+        # One broken problem must not end the run, and verl cannot skip a sample.
         warn_once(f"a completion gets 0, because {judged.verdict.diagnostics:.200}")
     else:
         reward_of(judged.verdict)  # This raises InfraError for an infrastructure error.

@@ -234,6 +234,8 @@ def _stored_sample(
         "completion": texts.get("completion"),
         "code": texts.get("code"),
         "problem": problem_json,
+        # As in a benchmark, cycle 0 has the verifier check the problem whatever its samples do.
+        "cycle": None if problem_json else 0,
     }
 
 

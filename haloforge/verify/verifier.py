@@ -15,14 +15,15 @@ import contextlib
 import logging
 import re
 import threading
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from haloforge.errors import InfraError, InputError, ProblemFaultError, ResourceError
 from haloforge.languages.rust import RUST
 from haloforge.sandbox.base import BUBBLEWRAP, UNSAFE
-from haloforge.schema import PATCH_FIELDS, PROJECT_FIELDS, Outcome, Problem, Verdict
+from haloforge.schema import Outcome, Problem, Verdict
 from haloforge.store.cache import cache_folder
 from haloforge.verify import rewards, toolchains
 from haloforge.verify.answers import program_of, traits_of
@@ -33,11 +34,13 @@ from haloforge.verify.custom_sources import VerifierSource
 from haloforge.verify.custom_verifier import LoadedVerifier
 from haloforge.verify.extraction.extract import (
     MAX_COMPLETION,
+    MULTIPL_E_TAG,
     Extracted,
     is_oversized,
     whole_text_as_code,
 )
 from haloforge.verify.extraction.trivial import defines_nothing
+from haloforge.verify.faults import Faults, as_failure
 from haloforge.verify.judges import Judgement
 from haloforge.verify.judges.headers import mount_header_folder, precompile
 from haloforge.verify.kinds import JUDGES, needed_toolchain
@@ -59,16 +62,6 @@ ATTEMPTS = 2
 """How often judging a sample is tried before the sample gets an error as its verdict."""
 DIAGNOSTICS_BYTES = 4096
 """The maximum size of a verdict's diagnostics."""
-_TEST_IDENTITY_FIELDS = {
-    *PROJECT_FIELDS,
-    *PATCH_FIELDS,
-    "database",
-    "environment",
-    "reference",
-    "expected_rows",
-}
-"""For a problem with a project or a database, these fields identify its tests, together with its
-test code and its checker of outputs."""
 _COPIED_FIELDS = vars(Judgement(Outcome.NO_CODE)).keys() & Verdict.model_fields.keys()
 """The fields of a judge's result that are copied into the stored verdict."""
 
@@ -126,8 +119,7 @@ class Verifier:
         may_be_cpp = not self.custom and require_toolchains(settings, self.problems.values())
         self.sandbox = Sandbox.probe(settings)
         self.cache = None
-        self._broken_tests: dict[tuple[str, int], str] = {}
-        """The error message of each broken set of tests, by problem id and the tests' hash."""
+        self._faults = Faults()
         # Without a sandbox a program could change the cache.
         if settings.cache and self.sandbox.tier != UNSAFE:
             self.cache = JudgementCache(cache_folder())
@@ -185,6 +177,7 @@ class Verifier:
         """Frees the remembered results of reference solutions. Call this if none of the problems
         judged so far will be judged again."""
         self._memory = {}
+        self._faults = Faults()
 
     def close(self) -> None:
         """Ends the programs that are running."""
@@ -226,21 +219,24 @@ class Verifier:
 
         The sample may also have the key `code`, a program that needs no extraction, and the key
         `problem`, its problem as JSON. If judging itself fails, it is retried once. After that the
-        outcome is `infra_error`, or `problem_error` if the problem's tests are at fault. Raises
-        InputError for an unknown problem.
+        outcome is `infra_error`. It is `problem_error` if the problem is at fault, which no sample
+        can cause (`faults.py`). Raises InputError for an unknown problem.
         """
         problem = self.problem_of(sample)
         verifier = self.settings.verifier
         is_custom = self.custom is not None
         program = program_of(sample, problem, verifier, is_custom)
         text = sample.get("completion")
+        # Samples that are scored have cycle 0. Their problem is checked even if they do not get as
+        # far as its tests, so that every model is scored on the same problems.
+        fault = self._fault(problem) if sample.get("cycle") == 0 else None
         if is_oversized(sample):
             reason = f"the completion is too long; the limit is {MAX_COMPLETION:,} characters"
             text = None
             toolchain = ""
-            judgement = Judgement(Outcome.NO_CODE, diagnostics=reason)
+            judgement = fault or Judgement(Outcome.NO_CODE, diagnostics=reason)
         else:
-            toolchain, judgement = self._judge_with_retries(program, problem)
+            toolchain, judgement = self._judge_with_retries(program, problem, fault)
         verdict = self._verdict(sample, problem, toolchain, judgement)
         # The raw outcome shows whether the whole completion works without extracting its code.
         if self.settings.raw:
@@ -295,30 +291,35 @@ class Verifier:
         return raw_judgement.outcome.value
 
     def _judge_with_retries(
-        self, program: Extracted | None, problem: Problem
+        self, program: Extracted | None, problem: Problem, fault: Judgement | None = None
     ) -> tuple[str, Judgement]:
         """Returns the toolchain's name and the judgement, and retries if judging itself fails.
-        Tests that were still broken on a retry are remembered, and are not run again."""
-        has_files = JUDGES[problem.judge].has_files
-        attached = problem.model_dump_json(include=_TEST_IDENTITY_FIELDS) if has_files else ""
-        tests_key = (problem.problem_id, hash((problem.test_code, problem.checker, attached)))
-        outcome = Outcome.PROBLEM_ERROR
-        reason = self._broken_tests.get(tests_key, "")
-        if reason:
-            return "", Judgement(outcome, diagnostics=reason)
-        for attempt in range(ATTEMPTS):
-            try:
-                return self._judge(program, problem)
-            except ProblemFaultError as error:
-                outcome = Outcome.PROBLEM_ERROR
-                reason = str(error)
-                if attempt:  # The tests are still broken on the retry.
-                    self._broken_tests[tests_key] = reason
-            # A ResourceError means that the compiler for the program's language is missing.
-            except (InfraError, ResourceError, OSError) as error:
-                outcome = Outcome.INFRA_ERROR
-                reason = str(error)
-        return "", Judgement(outcome, diagnostics=reason)
+        Tests that are known to be broken, or that have this `fault`, are not run again."""
+        fault = fault or self._faults.known(problem)
+        # Edits are applied even then, so that another harness can score their patch.
+        if fault and not self._judge_of(problem).applies_edits:
+            return "", fault
+        toolchain, judgement = _with_retries(partial(self._judge, program, problem))
+        # A custom verifier has no control, so its word is taken.
+        if not fault and judgement.outcome is Outcome.PROBLEM_ERROR and not self.custom:
+            fault = self._fault(problem)
+            judgement = as_failure(judgement)
+        return toolchain, replace(fault, patch=judgement.patch) if fault else judgement
+
+    def _fault(self, problem: Problem) -> Judgement | None:
+        """Returns the error that the problem's control gives, or None if the problem is sound."""
+        judge = self._judge_of(problem)
+
+        def run(code: str) -> Judgement:
+            language = toolchains.default_language(self.settings.verifier, problem.language)
+            # The tag makes the tests be built as they are for samples.
+            tag = MULTIPL_E_TAG if problem.extraction == MULTIPL_E_TAG else ""
+            return self._run(Extracted(code, language or judge.language, tag), problem)[1]
+
+        def control() -> tuple[str, Judgement]:
+            return "", judge.control(problem, run, self._workplace(_with_snapshots(problem)))
+
+        return self._faults.find(problem, lambda: _with_retries(control)[1])
 
     def give_up(self, sample: dict[str, Any], reason: str) -> dict[str, Any]:
         """Returns the verdict `infra_error` for a sample that cannot be judged."""
@@ -379,10 +380,7 @@ class Verifier:
         problem = adjusted_for(problem, program.code)
         # A prelude is code that every solution of the problem may rely on, such as imports.
         program = replace(program, code=with_prelude(program.code, problem, program.language))
-        if problem.project or problem.database or problem.environment:
-            # Problems that were read from files already have snapshots of their files, but
-            # problems that were created in Python code do not.
-            [problem] = pinned([problem])
+        problem = _with_snapshots(problem)
         context = JudgeContext(
             place=self._workplace(problem),
             cache=self.cache,
@@ -411,6 +409,27 @@ _MISSING_DEPENDENCY = re.compile(
 )
 """Matches diagnostics about a missing package or header. Such judgements are not cached, because
 the user may install what is missing."""
+
+
+def _with_snapshots(problem: Problem) -> Problem:
+    """Problems that were read from files already have snapshots of their files, but problems that
+    were created in Python code do not."""
+    has_files = problem.project or problem.database or problem.environment
+    return pinned([problem])[0] if has_files else problem
+
+
+def _with_retries(judge: Callable[[], tuple[str, Judgement]]) -> tuple[str, Judgement]:
+    """Returns the result of `judge`, or its last error as a judgement if every attempt fails."""
+    for _ in range(ATTEMPTS):
+        try:
+            return judge()
+        except ProblemFaultError as error:
+            # Tests and checkers that break on only some programs do so after the compilation.
+            failed = Judgement(Outcome.PROBLEM_ERROR, compiled=True, diagnostics=str(error))
+        # A ResourceError means that the compiler for the program's language is missing.
+        except (InfraError, ResourceError, OSError) as error:
+            failed = Judgement(Outcome.INFRA_ERROR, diagnostics=str(error))
+    return "", failed
 
 
 def _with_uncached_parts(judgement: Judgement, trial: Trial) -> Judgement:

@@ -1,5 +1,5 @@
 """Recognises tests that need something the judge cannot provide, such as shared files or a missing
-library. Their failure is then not blamed on the completion.
+library. The problem is then suspected, and `verify/faults.py` decides whether it is at fault.
 
 A judge is the code that runs a program against its tests. Python tests and their solution run in
 separate sandboxes, so they cannot see each other's files.
@@ -65,7 +65,8 @@ def missing_library(output: str, test_code: str) -> str:
         # Matches the name in quotes, as in `require("NAME")`, or in a Rust attribute
         # `#[NAME::test]`.
         quoted = rf"(?:\brequire\s*\(?|\bfrom|^)\s*['\"]{name}['\"]|\#\[{name}::"
-        # Rust's `super` and `std` always exist, so a failed import from them is no missing library.
-        if re.search(f"{imports}|{quoted}", test_code, re.M) and name not in ("super", "std"):
+        # These roots always exist in Rust, so a failed import from them is no missing library.
+        is_root = name in ("super", "self", "crate", "std")
+        if re.search(f"{imports}|{quoted}", test_code, re.M) and not is_root:
             return library
     return ""

@@ -66,8 +66,10 @@ def judge_program(
     if built.program is None:
         # The prelude is code that the problem puts before the solution, and may import libraries.
         problem_code = f"{problem.prelude or ''}\n{tests}"
-        problem_error = _missing_library_error(built.diagnostics, problem_code)
-        return problem_error or built.failed(tests_total=1)
+        library = missing_library(built.diagnostics, problem_code)
+        if library and not _may_be_in_solution(library, problem):
+            return _missing_library_error(library)
+        return built.failed(tests_total=1)
     command, limits = run_command(toolchain, run_limits(settings, problem.limits))
     command[1:1] = toolchain.assertions  # Insert options such as Java's `-ea` after the first word.
     files = {toolchain.program: built.program}
@@ -77,10 +79,9 @@ def judge_program(
     output = result.stdout + result.stderr
     reached_end = _printed_secret(secret, source, result.stdout, output)
     exited_with_error = exit_outcome is Outcome.RUNTIME_ERROR
-    if exited_with_error and (
-        problem_error := _missing_library_error(output.decode(errors="replace"), tests)
-    ):
-        return problem_error
+    library = missing_library(output.decode(errors="replace"), tests) if exited_with_error else ""
+    if library:
+        return replace(_missing_library_error(library), compiled=True)
     if exited_with_error and _is_test_failure(result, toolchain, reached_end, needs_harness):
         outcome = Outcome.WRONG_ANSWER
         printed = (result.stderr + b"\n" + result.stdout).decode(errors="replace")
@@ -136,11 +137,18 @@ def _printed_secret(secret: str, source: str, stdout: bytes, all_output: bytes) 
     return secret.encode() in stdout and with_context.encode(errors="replace") not in all_output
 
 
-def _missing_library_error(output: str, tests: str) -> Judgement | None:
-    """Returns a `problem_error` judgement if the tests import a library that is not installed, or
-    else None. No error is raised, because a program can forge the message, and must not be able to
-    stop other completions from being judged."""
-    if library := missing_library(output, tests):
-        reason = unrunnable(f"they import {library}, which is not installed")
-        return Judgement(Outcome.PROBLEM_ERROR, diagnostics=reason, is_repeatable=False)
-    return None
+def _may_be_in_solution(name: str, problem: Problem) -> bool:
+    """Returns whether a name that the tests import may be one that the solution has to define, such
+    as `Shape` in Rust's `use Shape::*`. A reference would settle that."""
+    if problem.reference or not name.isidentifier():
+        return False
+    shown = [problem.prefix or "", *problem.starter_code.values()]
+    shown += [] if problem.prefix else [turn["content"] for turn in problem.turns()]
+    return bool(re.search(rf"\b{name}\b", "\n".join(shown)))
+
+
+def _missing_library_error(library: str) -> Judgement:
+    """Returns the judgement for tests that import a library that is not installed. A program can
+    forge that message, so the verifier checks it without the program."""
+    reason = unrunnable(f"they import {library}, which is not installed")
+    return Judgement(Outcome.PROBLEM_ERROR, diagnostics=reason, is_repeatable=False)

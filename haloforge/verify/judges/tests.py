@@ -8,8 +8,8 @@ back. The solution's sandbox runs the module `candidate`. The tests' sandbox run
 writes its report through `tester`.
 
 With the judge `function`, tests use the solution's names directly. With `pytest`, they import the
-solution as a module. ProblemFaultError and the outcome PROBLEM_ERROR blame the problem's tests, and
-not the solution.
+solution as a module. ProblemFaultError and the outcome PROBLEM_ERROR blame the problem's tests,
+which the verifier then checks without this solution (`verify/faults.py`).
 """
 
 import importlib.util
@@ -196,11 +196,7 @@ def run_tests(
         script_report, solution_run, tests_run = run_once("script")
         report = report.then(script_report)
     failures = _failures(report, solution_run, tests_run)
-    if reason := _reason_not_judged(failures, test_code, answer.code):
-        # The error is returned instead of raised, because it is known to affect only this solution.
-        # Other solutions to the problem may still pass.
-        return Judgement(Outcome.PROBLEM_ERROR, diagnostics=unrunnable(reason)), bytes(printed)
-    has_crash = any(outcome is not Outcome.WRONG_ANSWER for outcome in failures)
+    has_crash = bool(failures.keys() - {Outcome.WRONG_ANSWER, Outcome.PROBLEM_ERROR})
     judgement = Judgement(
         next(iter(failures), Outcome.PASSED),
         compiled=report.compiled,
@@ -215,6 +211,11 @@ def run_tests(
         and is_repeatable_run(tests_run)
         and Outcome.TIMEOUT not in failures,
     )
+    if reason := _reason_not_judged(failures, test_code, answer.code):
+        # The other fields are kept, because the solution counts as wrong unless the problem's
+        # reference fails in this way too.
+        blamed = unrunnable(reason)
+        judgement = replace(judgement, outcome=Outcome.PROBLEM_ERROR, diagnostics=blamed)
     return judgement, bytes(printed)
 
 

@@ -33,6 +33,9 @@ JUDGED_BY = {
 # them in another way. FLEET has the settings for the number and placement of actors.
 _SETTINGS_NOT_IN_KEY = {*FLEET, "cache", "raw", "verifier", "environment"}
 
+Run = Callable[[str], Judgement]
+"""A function that judges code as a solution to one problem."""
+
 
 @dataclass(frozen=True)
 class JudgeContext:
@@ -120,6 +123,11 @@ class Judge(ABC):
     @abstractmethod
     def check(self, problem: Problem, place: Workplace) -> None:
         """Raises InputError or ResourceError if the problem cannot be judged in `place`."""
+
+    def control(self, problem: Problem, run: Run, place: Workplace) -> Judgement:
+        """Tries the problem's tests without a sample. The problem is at fault if this returns
+        `problem_error` or raises ProblemFaultError. Any other outcome means nothing."""
+        return Judgement(Outcome.PASSED)
 
     def toolchain(
         self, problem: Problem, verifier: str, places: Places, files: tuple[LanguageFile, ...]

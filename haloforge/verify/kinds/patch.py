@@ -7,7 +7,7 @@ from haloforge.schema import Outcome, Problem
 from haloforge.verify.edits.draft import Changes, EditError
 from haloforge.verify.extraction.extract import PROGRAM, Extracted, Wanted
 from haloforge.verify.judges import Judgement
-from haloforge.verify.kinds.base import JUDGED_BY, JudgeContext, Trial
+from haloforge.verify.kinds.base import JUDGED_BY, JudgeContext, Run, Trial
 from haloforge.verify.kinds.project import ProjectJudge
 from haloforge.verify.patch.judge import Baseline, PatchedProject
 from haloforge.verify.workplaces import Workplace
@@ -68,6 +68,9 @@ class PatchJudge(ProjectJudge):
             patch=project.diff(changes) or None,
             remark=f"Not applied: {'; '.join(notes)}." if notes else "",
         )
+
+    def control(self, problem: Problem, run: Run, place: Workplace) -> Judgement:
+        return run("")  # Without edits, only the baseline is measured.
 
     def check(self, problem: Problem, place: Workplace) -> None:
         """Raises InputError if the problem's patches do not apply, or a listed test is missing."""

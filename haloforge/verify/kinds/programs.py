@@ -38,17 +38,29 @@ from haloforge.verify.extraction.statements import names_of, undefined_names_in
 from haloforge.verify.extraction.trivial import does_nothing, is_trivial
 from haloforge.verify.go_library import with_standard_library
 from haloforge.verify.judges import Judgement
+from haloforge.verify.judges.comparison import run_checker
 from haloforge.verify.judges.compilation import judge_compile
 from haloforge.verify.judges.program import judge_program
 from haloforge.verify.judges.stdio import judge_stdio
 from haloforge.verify.judges.tests import judge_tests
-from haloforge.verify.kinds.base import JUDGED_BY, Judge, JudgeContext, Trial
+from haloforge.verify.kinds.base import JUDGED_BY, Judge, JudgeContext, Run, Trial
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.sql.judge import judge_sql
 from haloforge.verify.toolchain_check import require_working_toolchain
 from haloforge.verify.toolchains import AUTO, Toolchain
 from haloforge.verify.workplaces import Workplace
+
+PYTHON_STUB = """\
+def stub(*arguments, **keywords):
+    raise NotImplementedError
+
+def __getattr__(name):
+    if name.startswith("__"):
+        raise AttributeError(name)
+    return stub
+"""
+"""A module that has every function, so that tests run until they first call the solution."""
 
 
 class ToolchainJudge(Judge):
@@ -191,6 +203,13 @@ class StdioJudge(ToolchainJudge):
     has_stdio_tests = True
     _test = staticmethod(judge_stdio)
 
+    def control(self, problem: Problem, run: Run, place: Workplace) -> Judgement:
+        """Gives the problem's checker the expected outputs, on which it must not fail."""
+        if problem.checker is not None and problem.tests:
+            expected = [(test, test.stdout.encode()) for test in problem.tests]
+            run_checker(problem.checker, expected, place.sandbox, place.settings)
+        return Judgement(Outcome.PASSED)
+
     def is_trivial(self, code: str, language: str, problem: Problem, outcome: str) -> bool:
         """Returns whether the code cannot be a real attempt, because it prints nothing or ignores
         the tests' input."""
@@ -213,6 +232,9 @@ class SqlJudge(ToolchainJudge):
         settings: VerifySettings,
     ) -> Judgement:
         return judge_sql(answer.code, problem, sandbox, settings)
+
+    def control(self, problem: Problem, run: Run, place: Workplace) -> Judgement:
+        return run(problem.test_code or "SELECT 1")  # `test_code` is the reference query.
 
 
 class CallingJudge(ToolchainJudge):
@@ -249,6 +271,11 @@ class ProgramJudge(CallingJudge):
     compiles_tests = True  # The compiler's messages may quote tests, so the model never sees them.
     _test = staticmethod(judge_program)
 
+    def control(self, problem: Problem, run: Run, place: Workplace) -> Judgement:
+        """Runs the reference, or else builds the tests with no solution, which shows a missing
+        library."""
+        return run(problem.reference.get(problem.language or "", ""))
+
     def language_fault(self, problem: Problem, language: str) -> str:
         return "" if language == problem.language else f"its tests are in {problem.language}"
 
@@ -266,6 +293,9 @@ class FunctionJudge(CallingJudge):
     has_python_tests = True
     calls_entry_point = True  # The problem's `entry_point` names the function under test.
     _test = staticmethod(judge_tests)
+
+    def control(self, problem: Problem, run: Run, place: Workplace) -> Judgement:
+        return run(problem.reference.get("python") or PYTHON_STUB)
 
     def language_fault(self, problem: Problem, language: str) -> str:
         return "" if language == self.language else f"judge '{problem.judge}' is for Python"

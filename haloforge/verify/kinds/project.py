@@ -8,15 +8,16 @@ correct solution.
 import re
 from functools import partial
 
-from haloforge.errors import InputError
+from haloforge.errors import AT_FAULT, InputError, ProblemFaultError
 from haloforge.languages.file import LanguageFile
 from haloforge.sandbox.places import Places
 from haloforge.schema import Outcome, Problem
+from haloforge.verify.extraction.answer_files import as_completion
 from haloforge.verify.extraction.extract import PROGRAM, Extracted, Wanted
 from haloforge.verify.extraction.statements import names_of
 from haloforge.verify.judges import Judgement
-from haloforge.verify.kinds.base import JUDGED_BY, Judge, JudgeContext, Trial, with_prelude
-from haloforge.verify.kinds.programs import FunctionJudge
+from haloforge.verify.kinds.base import JUDGED_BY, Judge, JudgeContext, Run, Trial, with_prelude
+from haloforge.verify.kinds.programs import PYTHON_STUB, FunctionJudge
 from haloforge.verify.project.commands import runner_of
 from haloforge.verify.project.judge import Project
 from haloforge.verify.workplaces import Workplace
@@ -64,6 +65,18 @@ class ProjectJudge(Judge):
             return judgement
 
         return Trial(toolchain=project.version, depends_on=depends_on, run=run)
+
+    def control(self, problem: Problem, run: Run, place: Workplace) -> Judgement:
+        """Runs the reference, or else stubs of the files, which shows a missing library."""
+        reference = problem.reference.get(problem.language or "")
+        if not reference:
+            stub = PYTHON_STUB if problem.language in (None, "python") else ""
+            files = dict.fromkeys(problem.solution_files, stub)
+            return run(as_completion(files, problem.language) if len(files) > 1 else stub)
+        judgement = run(reference)
+        if judgement.outcome is Outcome.COMPILE_ERROR:  # `trial` measures no baseline after that.
+            raise ProblemFaultError(f"{AT_FAULT}reference fails its tests: {judgement.diagnostics}")
+        return judgement
 
     def check(self, problem: Problem, place: Workplace) -> None:
         Project(problem, place)  # The constructor raises an error if the problem is invalid.

@@ -126,9 +126,9 @@ def test_the_verifier_s_settings():
 
 
 @pytest.mark.compiler
-def test_a_completion_that_causes_a_problem_error_does_not_stop_verl():
-    tests = "def test_f(tmp_path):\n    assert f() == 1\n"
-    with_files = "```python\ndef f():\n    return open('missing').read()\n```"
-    with pytest.warns(UserWarning, match="a completion gets 0, because .* each other's files"):
-        assert pass_score("any", with_files, tests) == compute_score("any", with_files, tests) == 0
-    assert pass_score("any", "```python\ndef f():\n    return 1\n```", tests) == 1
+def test_a_problem_error_does_not_stop_verl():
+    tests = "def test_f(mocker):\n    assert f() == 1\n"
+    right = "```python\ndef f():\n    return 1\n```"
+    with pytest.warns(UserWarning, match="a completion gets 0, because .* no fixture 'mocker'"):
+        assert pass_score("any", right, tests) == compute_score("any", right, tests) == 0
+    assert pass_score("any", right, tests.replace("mocker", "tmp_path")) == 1

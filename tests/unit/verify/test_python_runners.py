@@ -74,7 +74,7 @@ def test_a_test_that_cannot_be_run_is_named(tests, named):
         f"import queue\n{RIGHT}\ndef rows(db):\n    return db.execute('select 1').fetchall()\n"
         "def made():\n    return queue.Queue()\ndef save(path):\n    open(path, 'w').write('x')"
     )
-    verdict = verify(code, FIRST + tests)
+    verdict = verify(code, FIRST + tests, reference={"python": code})
     assert verdict["outcome"] == "problem_error"
     assert named in verdict["diagnostics"]
 
