@@ -17,8 +17,8 @@ step by step in several blocks is joined, up to the block that prints.
 
 Tags are often wrong, so a block with another language's tag counts if it looks like a whole program
 in the expected language. C and C++ are interchangeable. If there are no fences, the program runs
-from the first to the last line that looks like code. All of this uses regular expressions, and the
-completion's code is never run or parsed.
+from the first to the last line that looks like code or, in Python, parses as code. The rest uses
+regular expressions, and the completion's code is never run.
 """
 
 import ast
@@ -40,6 +40,7 @@ from haloforge.verify.extraction.likeness import (
     guess_language,
     program_likeness,
 )
+from haloforge.verify.extraction.python_span import statement_span, widened
 from haloforge.verify.extraction.queries import query_in
 from haloforge.verify.extraction.statements import (
     joined,
@@ -357,16 +358,19 @@ def _extract_unfenced(text: str, wanted_language: str | None, wanted: Wanted) ->
     looks like code, or is the body of the function that the prompt begins."""
     if wanted_language and not LANGUAGES[wanted_language].recognised:
         return whole_text_as_code(text, wanted_language)
+    lines = text.split("\n")
     for language in [wanted_language] if wanted_language else LANGUAGES:
         is_code = LANGUAGES[language].code_line.search
-        lines = text.split("\n")
         code_line_indices = [i for i, line in enumerate(lines) if line.strip() and is_code(line)]
         if not code_line_indices:
             continue
         first = code_line_indices[0]
         while first and _ATTRIBUTE.match(lines[first - 1]):
             first -= 1
-        code = dedent("\n".join(lines[first : code_line_indices[-1] + 1])) + "\n"
+        span = range(first, code_line_indices[-1] + 1)
+        if language == "python":
+            span = widened(lines, span)
+        code = dedent("\n".join(lines[span.start : span.stop])) + "\n"
         guess = guess_language(code)
         if guess and _same_family(guess, language):
             lang = wanted_language or guess
@@ -374,4 +378,7 @@ def _extract_unfenced(text: str, wanted_language: str | None, wanted: Wanted) ->
     if wanted_language and wanted.given and BODY.match(text):
         code = with_prompt_signature(text, wanted.given, wanted_language)
         return Extracted(code, wanted_language) if code != text else None
-    return None
+    # A script may have none of the marks by which a language is guessed.
+    span = statement_span(lines) if wanted_language == "python" else range(0)
+    code = "\n".join(lines[span.start : span.stop]) + "\n"
+    return Extracted(code, "python") if PRINTS.search(code) else None
