@@ -45,7 +45,8 @@ def pipeline_command(
 
     It evaluates the base model and the models from SFT and RAFT, and starts the engines only once.
     Choose the data and all other settings with --config or --set. Without them it uses the bundled
-    starter problems. If it is stopped, repeat the command to resume.
+    starter problems. With your own data it needs raft.prompts and benchmark.prompts, and runs SFT
+    only if sft.data is set. If it is stopped, repeat the command to resume.
 
     \b
     Example:

@@ -84,8 +84,8 @@ class SftSettings(Section):
     """Supervised fine-tuning (SFT)."""
 
     data: str | None = "starter"
-    """Conversations to train on: a file, or a bundled set such as `starter`. If null, a pipeline
-    skips SFT."""
+    """Conversations to train on: a file, or a bundled set such as `starter`. A pipeline skips SFT
+    if this is null, or if it is not set and another stage has your own data."""
     difficulty: list[str] = []
     """Train only on reference solutions of these difficulties, if `data` is the starter set. An
     empty list uses all."""

@@ -27,6 +27,7 @@ from haloforge.runtime.session import Session
 from haloforge.stages.control import Control
 from haloforge.stages.data_lengths import Work
 from haloforge.stages.lengths import choose_lengths
+from haloforge.stages.pipeline_data import with_pipeline_data
 from haloforge.stages.preflight import check_pipeline, may_resume
 from haloforge.stages.sft import check_lengths, read_inputs, sft
 from haloforge.store.clock import StageTimer
@@ -57,6 +58,7 @@ def pipeline(settings: Settings, fresh: bool = False) -> dict[str, Result]:
     output = run_folder(settings.output)
     # Lock the folder. With `fresh`, an old run in it is archived first.
     claim(output, (SECONDS,), fresh)
+    settings = with_pipeline_data(settings, output)
     if "://" in settings.output and not may_resume(output):
         # Only the local copy of the folder shows that this run is new.
         check_pipeline(settings, fresh=True)

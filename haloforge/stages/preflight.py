@@ -21,6 +21,7 @@ from haloforge.raft.stage_settings import raft_sampling, raft_training
 from haloforge.runtime.toolchains import check_problems
 from haloforge.schema import Problem
 from haloforge.serve.access import check_access
+from haloforge.stages.pipeline_data import stages_without_data, with_pipeline_data
 from haloforge.store.layout import IDENTITY
 from haloforge.store.storage import is_served, require_persistent_output
 from haloforge.tasks import format_5
@@ -205,6 +206,9 @@ def check_pipeline(settings: Settings, fresh: bool = False) -> None:
     Also checks that no problem, or variant of a problem, is used for both training and evaluation.
     `fresh` says that the run starts over instead of resuming.
     """
+    if "://" in settings.output and not fresh and stages_without_data(settings):
+        return  # Which data it uses depends on the stored run, so `pipeline` checks it later.
+    settings = with_pipeline_data(settings, None if fresh else Path(settings.output))
     if settings.control and not (settings.sft.data and settings.raft.eval_prompts):
         raise InputError(
             "--control compares RAFT with a longer SFT, so it needs the settings sft.data and "

@@ -28,6 +28,7 @@ from haloforge.runtime.default_model import (
 )
 from haloforge.schema import Problem, digest
 from haloforge.stages.pipeline import SUMMARY, extra_results, pipeline
+from haloforge.stages.pipeline_data import stages_without_data, with_pipeline_data
 from haloforge.stages.preflight import may_resume
 from haloforge.store.outputs import Outputs, archive, is_free, never_replaceable
 from haloforge.store.remote import run_folder
@@ -68,6 +69,9 @@ def study(runs: Sequence[Settings], results: Path, fresh: bool = False) -> Study
     made with other settings. Raises HaloforgeError if samples were lost to infrastructure errors,
     which would bias the result.
     """
+    if stages_without_data(runs[0]):  # All seeds use the data with which the first one began.
+        first = None if fresh else run_folder(runs[0].output)
+        runs = [with_pipeline_data(settings, first) for settings in runs]
     paths = {settings.seed: results / f"seed_{settings.seed}.json" for settings in runs}
     if fresh:
         # Archive all seeds now, so that a stopped study can resume without --fresh.

@@ -9,7 +9,7 @@ import pytest
 
 from haloforge.benchmark.results import RESULTS
 from haloforge.cli.render.tables import results_table
-from haloforge.config import load_settings
+from haloforge.config import load_settings, save_settings
 from haloforge.errors import AllSolvedError, InputError
 from haloforge.plan.fit import plan
 from haloforge.report.page import render
@@ -77,6 +77,40 @@ def test_sft_can_be_left_out(tmp_path, began, data):
     else:
         assert began == [("base", "start"), ("raft", "start"), ("raft", "raft")]
     assert [*results] == [name for name in ("base", "sft", "raft") if data or name != "sft"]
+
+
+MINE = {"raft.prompts": "formulas", "benchmark.prompts": "formulas/test", "language": "python"}
+
+
+def test_no_sft_on_the_starter_set_precedes_raft_on_other_data(tmp_path, began):
+    settings = load_settings(None, MINE | {"output": str(tmp_path / "run")})
+    assert [*module.pipeline(settings)] == ["base", "raft"]
+    runs = [load_settings(None, MINE | {"output": str(tmp_path / "seed_0")})]
+    for _ in range(2):  # The second call reads the stored result.
+        assert [*study(runs, tmp_path / "results").models] == ["base", "raft"]
+    assert ("sft", "start") not in began
+
+
+@pytest.mark.parametrize(
+    ("named", "missing"), [("raft.prompts", "benchmark.prompts"), ("sft.data", "raft.prompts")]
+)
+def test_other_data_is_not_mixed_with_the_starter_set_unasked(named, missing):
+    with pytest.raises(InputError, match=f"{missing} is not set, and its default, the bundled"):
+        check_pipeline(load_settings(None, {named: "formulas", "language": "python"}))
+    asked = {"raft.prompts": "starter", "benchmark.prompts": "starter/test", named: "formulas"}
+    check_pipeline(load_settings(None, asked | {"language": "python"}))
+
+
+def test_a_pipeline_or_study_that_began_on_the_starter_set_keeps_it(tmp_path, began):
+    flags = {"raft.prompts": "formulas", "language": "python"}
+    runs = [load_settings(None, flags | {"seed": n, "output": f"{tmp_path}/{n}"}) for n in (0, 1)]
+    write_atomic(tmp_path / "0/seconds.json", "{}")
+    save_settings(runs[0], tmp_path / "0/benchmark/base")
+    check_pipeline(runs[0])
+    assert [*module.pipeline(runs[0])] == ["base", "sft", "raft"]
+    assert [*study(runs, tmp_path / "results").models] == ["base", "sft", "raft"]
+    with pytest.raises(InputError, match=r"benchmark\.prompts is not set"):
+        check_pipeline(runs[0], fresh=True)
 
 
 EXTRA = ["formulas/test", "starter/validation"]

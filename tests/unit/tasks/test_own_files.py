@@ -164,7 +164,8 @@ def test_a_map_adds_to_the_columns_that_are_known_by_name(file, tmp_path):
 @pytest.mark.parametrize("setting", ["benchmark.prompts", "raft.eval_prompts"])
 def test_a_pipeline_refuses_to_measure_on_its_sft_data(setting, file):
     answers = file({"prompt": f" {SUM}\n", "answer": "x"}, name="sft.jsonl")
-    flags = {"sft.data": answers, setting: file(LANGUAGES[1])}
+    flags = {"sft.data": answers, "raft.prompts": "starter", "benchmark.prompts": "starter/test"}
+    flags[setting] = file(LANGUAGES[1])
     with pytest.raises(InputError, match=f"is in sft.data and in {setting} "):
         check_pipeline(load_settings(None, flags))
 
