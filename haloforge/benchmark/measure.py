@@ -31,7 +31,12 @@ from haloforge.benchmark.results import (
     without_faulty_problems,
 )
 from haloforge.benchmark.scoring import benchmark_sampling, score
-from haloforge.benchmark.served import ServedPolicy, as_requested, ask_and_judge
+from haloforge.benchmark.served import (
+    ServedPolicy,
+    as_requested,
+    ask_and_judge,
+    with_server_defaults,
+)
 from haloforge.config import Settings, save_settings
 from haloforge.console.names import at_fault, plural
 from haloforge.episodes.kinds import with_episode_prompt
@@ -98,16 +103,23 @@ def benchmark(
     measured = problems_to_measure(settings, chat=is_chat, begun=old_digest)
     problems = measured.problems
     sampling = benchmark_sampling(settings)
+    given = settings
+    if isinstance(policy, ServedPolicy):
+        begun = {} if fresh else stored_identity(output)
+        settings = with_server_defaults(given, policy, sampling, begun)
     identity, noted = _identity(session, policy, settings, measured, sampling)
     title = f"benchmark {displayed_location(policy.name)}"
     _report_problems(session, policy, settings, measured, title)
+    if settings.generate.answer_tokens != given.generate.answer_tokens:
+        limit = settings.generate.answer_tokens
+        session.report.say(f"{title}: this service's models may reason, and get {limit} tokens")
     if not is_served and (fresh or not stored_identity(output)):
         # Before a new run begins, check that the prompts fit into the model's context.
         lengths = prompt_lengths(session, policy, problems)
         require_context(session, policy, lengths, sampling, has_begun=False)
     check_judges(session, problems)
     run_id = open_run(output, identity, fresh, noted)
-    save_settings(settings, output)
+    save_settings(given, output)
     write_problems(output, problems)
     with session.observer.run(output, "benchmark", settings.model_dump(mode="json")):
         with session.observer.phase("measure"):

@@ -13,9 +13,11 @@ from haloforge.config.generate import GenerateSettings
 from haloforge.errors import InfraError, InputError, ResourceError
 from haloforge.model.policy import Policy
 from haloforge.model.run_model import run_model
+from haloforge.rollout.settings import Sampling
 from haloforge.runtime.sampling.server_source import ModelServer, ServerSource
 from haloforge.runtime.sampling.source import SamplingJob, external_policy
 from haloforge.runtime.session import Session
+from haloforge.store.run import Identity
 from haloforge.store.storage import is_served
 from haloforge.tasks.suites.protocol import OFFICIAL
 from haloforge.tasks.task import Task
@@ -26,6 +28,8 @@ class ServedPolicy(Policy):
     """A policy behind a server. It has no local files, and is known only by its served name."""
 
     server: ModelServer = field(kw_only=True)
+    answer_tokens: int | None = field(default=None, kw_only=True)
+    """The token limit that the service's models need to reason, if the user has set no limit."""
 
 
 def policy_to_measure(session: Session, name: str | None) -> Policy:
@@ -39,8 +43,37 @@ def policy_to_measure(session: Session, name: str | None) -> Policy:
         address, settings.benchmark.served_model, "--served-model", settings.generate
     )
     shown = f"served-{server.backend.model.replace('/', '--')}"
+    has_limit = settings.benchmark.max_tokens or "max_tokens" in settings.rollout.model_fields_set
     # `external_policy` makes a placeholder without files, which supplies the fields of `Policy`.
-    return ServedPolicy(**vars(external_policy(shown, server.digest)), server=server)
+    return ServedPolicy(
+        **vars(external_policy(shown, server.digest)),
+        server=server,
+        answer_tokens=None if has_limit else server.backend.answer_tokens,
+    )
+
+
+def with_server_defaults(
+    settings: Settings, policy: ServedPolicy, sampling: Sampling, begun: Identity
+) -> Settings:
+    """Returns `settings` with the `generate` settings that the policy's server needs by default.
+
+    These are the service's token limit, and a `top_p` of 1, without which servers such as Ollama
+    would use a lower one. `begun` is the identity of a benchmark that is being resumed, which gets
+    only those that it began with.
+    """
+    generate = settings.generate
+    stored = begun.get("generate", {})
+    defaults: dict[str, object] = {}
+    lacks_limit = policy.answer_tokens and "answer_tokens" not in generate.model_fields_set
+    if lacks_limit and (not begun or "answer_tokens" in stored):
+        defaults["answer_tokens"] = stored.get("answer_tokens", policy.answer_tokens)
+    has_temperature = "temperature" in generate.model_fields_set
+    # A model that refuses a temperature refuses `top_p` too, and greedy decoding needs none.
+    is_sampled = generate.temperature if has_temperature else sampling.temperature
+    lacks_top_p = is_sampled and sampling.top_p == 1 and policy.server.backend.takes_top_p
+    if lacks_top_p and (not begun or "top_p" in stored.get("extra_body", {})):
+        defaults["extra_body"] = {"top_p": 1.0, **generate.extra_body}
+    return settings.model_copy(update={"generate": generate.model_copy(update=defaults)})
 
 
 def policies_to_measure(session: Session, names: Sequence[str | None]) -> list[Policy]:
@@ -67,7 +100,8 @@ def ask_and_judge(
     """Requests the completions of `job` from `server`, judges them, and stores the samples.
 
     A failed request does not count as a wrong completion. Instead, InfraError is raised after all
-    received completions have been committed.
+    received completions have been committed. A reply that runs out of tokens while it reasons
+    raises InputError, unless the user has chosen that limit with `generate.answer_tokens`.
     """
     if settings.benchmark.attempts > 1:
         raise InputError(
@@ -81,8 +115,16 @@ def ask_and_judge(
             "raw 'prefix' to continue; rewrite that as an instruction in the field 'prompt' (for "
             "a built-in suite, set benchmark.prompt_style=instruct)"
         )
-    server = server.sampling_as(job.sampling, settings.generate)
-    missing = ServerSource(session, server, settings.system, verify=settings.verify).fill(job)
+    generate = settings.generate
+    server = ModelServer(server.backend, server.backend.apply_defaults(generate))
+    source = ServerSource(
+        session,
+        server.sampling_as(job.sampling, generate),
+        settings.system,
+        verify=settings.verify,
+        needs_answers="answer_tokens" not in session.settings.generate.model_fields_set,
+    )
+    missing = source.fill(job)
     if not missing.num_samples:
         return
     total = len(job.problems) * job.samples
@@ -120,4 +162,22 @@ def as_requested(measured: MeasureSettings, generate: GenerateSettings) -> Measu
             departure = f"{recorded} {'chosen by the server' if value is None else value}"
             protocol = protocol.model_copy(update={"departures": [*others, departure]})
             measured = measured.model_copy(update={"protocol": protocol})
-    return measured
+    return _with_truncation_as_sent(measured, generate)
+
+
+def _with_truncation_as_sent(
+    measured: MeasureSettings, generate: GenerateSettings
+) -> MeasureSettings:
+    """Returns `measured` with the top-p and top-k that were sent, and the others in `by_server`."""
+    if measured.temperature == 0 and "temperature" not in measured.by_server:
+        return measured  # Neither affects greedy decoding.
+    update: dict[str, object] = {}
+    by_server = [*measured.by_server]
+    for name, off in (("top_p", 1), ("top_k", 0)):
+        own = getattr(measured, name)
+        sent = generate.extra_body.get(name, None if own == off else own)
+        if sent is None:
+            by_server.append(name)
+        else:
+            update[name] = sent
+    return measured.model_copy(update={**update, "by_server": by_server})

@@ -67,6 +67,8 @@ class Backend(BaseModel, extra="forbid", frozen=True):
     """Extra fields to send with every request, such as `top_p`."""
     option: str = "--model"
     """The command-line option that selects the model. Error messages mention it."""
+    takes_top_p: bool = True
+    """Whether all of the server's models accept `top_p` together with a temperature."""
 
     def api_key(self) -> str:
         """Returns the API key to send, or a placeholder if there is none.
@@ -179,10 +181,11 @@ def _backend_at(url: str) -> Backend:
     backend = Backend(
         url=url.rstrip("/"), key=CUSTOM_KEY_VARIABLE, open=True, count=_DEFAULT_PROBLEM_COUNT
     )
-    # If the URL belongs to a known service, use that service's request field for the token limit.
+    # If the URL belongs to a known service, requests must suit that service.
     for each in backends().values():
         if urlsplit(each.url).netloc == urlsplit(url).netloc.lower():
-            return backend.model_copy(update={"limit_field": each.limit_field})
+            known = each.model_dump(include={"limit_field", "answer_tokens", "takes_top_p"})
+            return backend.model_copy(update=known)
     return backend
 
 

@@ -8,6 +8,7 @@ openai:
   model: gpt-6.1-terra
   count: 100
   limit_field: max_completion_tokens
+  takes_top_p: false
   answer_tokens: 32768
   prices:
     gpt-6.1-terra: {input: 1.0, output: 5.0}
@@ -27,6 +28,7 @@ anthropic:
   key: ANTHROPIC_API_KEY
   model: claude-sonnet-4-6
   count: 50
+  takes_top_p: false
   answer_tokens: 32768
   prices:
     claude-sonnet-4-6: {input: 3.0, output: 15.0}

@@ -27,6 +27,7 @@ _RETRIED_STATUSES = {408, 409, 425, 429}
 _MAX_QUOTED_CHARACTERS = 200  # An error quotes at most this much of a server's message.
 _SERVER_FAILURES = {"insufficient_system_resource", "aborted", "abort", "error"}
 """The finish reasons which mean that the server failed to finish a completion."""
+_WORD_OR_NUMBER = re.compile(r"[A-Za-z]+|[0-9]+")
 # The patterns below recognize an error by its message, because some services send a misleading HTTP
 # status: 400 for any of these errors, or 429 for an account without credit.
 _NO_CREDIT = re.compile(
@@ -66,6 +67,13 @@ def prompt_tokens(messages: list[Message]) -> int:
     """Estimates the number of tokens in all messages of a prompt."""
     values = (message[name] for message in messages for name in message if name != "role")
     return sum(estimate_text_tokens(str(value)) for value in values)
+
+
+def min_prompt_tokens(messages: list[Message]) -> int:
+    """Returns a lower bound on the number of tokens in a prompt. No token spans two words or
+    numbers, except in contractions, for which a tenth is taken off."""
+    words = sum(len(_WORD_OR_NUMBER.findall(message["content"] or "")) for message in messages)
+    return words * 9 // 10
 
 
 def read_reply(

@@ -30,6 +30,7 @@ from haloforge.client.replies import (
     RequestFailedError,
     answer_in,
     clipped,
+    min_prompt_tokens,
     prompt_tokens,
     read_reply,
 )
@@ -46,8 +47,9 @@ Request = tuple[str, list[Message]]
 Dialogue = AsyncGenerator[tuple[Request, int], None]
 """An async generator of the requests in one conversation.
 
-It yields each request with a lower bound on the tokens in its prompt, which is 0 for the first
-turn. It is resumed once the reply is in the log, and is closed if the request fails.
+It yields each request with a lower bound on the tokens in its prompt. That is 0 for the first turn,
+whose bound follows from its text. It is resumed once the reply is in the log, and is closed if the
+request fails.
 """
 # The longest wait before a retry doubles with each attempt, from the first value to the second.
 _FIRST_WAIT_S = 1.0
@@ -120,7 +122,7 @@ def ask(
 
 
 async def one_turn(request: Request) -> Dialogue:
-    """Wraps a single request as a dialogue, with no lower bound on its prompt's tokens."""
+    """Wraps a single request as a dialogue."""
     yield request, 0
 
 
@@ -263,7 +265,7 @@ class RequestSender:
             await self._rate.turn()
             try:
                 answer = await self._send(session, request_id, messages)
-                self._require_whole_prompt(answer, min_tokens)
+                self._require_whole_prompt(answer, min_tokens or min_prompt_tokens(messages))
                 return answer
             except HaloforgeError as error:
                 self.stop(error)
@@ -311,7 +313,7 @@ class RequestSender:
     def _require_whole_prompt(self, answer: Answer, min_tokens: int) -> None:
         """Raises ResourceError if the server read fewer than `min_tokens` tokens of the prompt.
 
-        Ollama silently drops the oldest turns of a long conversation, which include the task.
+        Ollama silently cuts a long prompt, and drops the oldest turns of a long conversation.
         """
         if self._settings.check_context and _MIN_CONTEXT <= answer.input_tokens < min_tokens:
             raise ResourceError(

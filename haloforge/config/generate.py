@@ -48,7 +48,7 @@ class GenerateSettings(Section):
     """Further fields of each request, such as `{reasoning_effort: low}`. They replace haloforge's
     own, except for `model`, `messages`, `tools` and `stream`, which are refused."""
     check_context: bool = True
-    """Stop an episode's run if the server counts too few prompt tokens, and so has cut the
+    """Stop if the server counts too few prompt tokens, and so has cut the prompt or the
     conversation. Turn it off for a server that leaves cached tokens out of that count."""
 
     @field_validator("extra_body")

@@ -24,7 +24,7 @@ from haloforge.client.background import BackgroundClient, ChatRequest
 from haloforge.client.relay import relay_to
 from haloforge.client.requests import RequestCounts
 from haloforge.config.generate import GenerateSettings
-from haloforge.errors import raise_if_stopped
+from haloforge.errors import InputError, raise_if_stopped
 from haloforge.rollout.settings import Sampling
 from haloforge.runtime.sampling.committing import Committer
 from haloforge.runtime.sampling.episodes import episode_setup
@@ -43,6 +43,7 @@ from haloforge.schema.sample_blocks import Rows
 from haloforge.store.remote import upload_if_remote
 from haloforge.store.shards import read_judged
 from haloforge.tasks.task import Task
+from haloforge.verify.extraction.blocks import answer_text
 
 # This is the finish reason of a reply that the server's content filter has ended.
 _FILTERED = "content_filter"
@@ -157,6 +158,9 @@ class ServerSource(SampleSource):
     """The folder for the log of replies. If this is None, replies are logged beside their
     samples."""
     counts: RequestCounts = field(default_factory=RequestCounts, init=False)
+    needs_answers: bool = field(default=False, kw_only=True)
+    """Whether a reply that was cut off while it reasoned raises InputError, instead of being judged
+    as a completion without code."""
 
     def _generate(self, pending: PendingSamples, shortfall: Shortfall) -> None:
         """Requests, judges and commits the `pending` samples. If some stay missing, `shortfall`
@@ -257,5 +261,13 @@ class ServerSource(SampleSource):
             )
 
     def _sample(self, missing: MissingSample, answer: Answer) -> Sample:
+        if self.needs_answers and answer.finish == CUT_OFF and not answer_text(answer.text).strip():
+            limit = answer.room or answer.output_tokens
+            raise InputError(
+                f"the model was still reasoning about problem '{missing.problem.problem_id}' when "
+                f"its {limit} tokens ran out, so a score would measure that limit; set "
+                "generate.answer_tokens to the tokens that a reply may use with its reasoning (add "
+                "--fresh if asked to), and replies that exceed them then count as wrong"
+            )
         finish = answer.finish if answer.finish in (CUT_OFF, _FILTERED) else "stop"
         return missing.sample(answer.text, self.server.backend.model, answer.output_tokens, finish)

@@ -57,7 +57,7 @@ def test_a_temperature_that_was_not_sent_is_not_reported(here, tmp_path):
     assert llm.bodies and not any("temperature" in each for each in llm.bodies)
     assert "temperature chosen by the server" in done.stdout
     result = json.loads((tmp_path / "a/results.json").read_text())
-    assert result["settings"]["by_server"] == ["temperature"]
+    assert result["settings"]["by_server"] == ["temperature", "top_p", "top_k"]
     assert "temperature chosen by the server" in (tmp_path / "a/report.html").read_text()
 
 
