@@ -1,9 +1,8 @@
 """Custom reward functions for verl, and for other trainers that use its interface.
 
-Select one with overrides such as these:
+verl calls `compute_score` unless `reward.custom_reward_function.name` names another function:
 
     reward.custom_reward_function.path=pkg://haloforge.rewards.verl
-    reward.custom_reward_function.name=pass_score
     +reward.custom_reward_function.reward_kwargs.settings.run_wall_s=10
 """
 
@@ -94,7 +93,11 @@ def pass_score(
     return Score(score=float(judged.solved), acc=float(judged.verdict.outcome is Outcome.PASSED))
 
 
-def compute_score(
+compute_score = pass_score
+"""The function that verl calls by default."""
+
+
+def graded_score(
     data_source: str,
     solution_str: str,
     ground_truth: Any,

@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from haloforge.rewards.trl import code_reward
-from haloforge.rewards.verl import compute_score
+from haloforge.rewards.verl import graded_score
 
 pytestmark = pytest.mark.compiler
 STEPS = """
@@ -53,6 +53,6 @@ def test_turns_and_texts_are_judged_alike():
 
 def test_verl_hands_over_tests_as_text():
     tests = json.dumps({"inputs": ["1", "5"], "outputs": ["2", "6"]})
-    assert compute_score("any", "```python\nprint(int(input()) + 1)\n```", tests) == 1.0
-    assert compute_score("any", "```python\nprint(2)\n```", tests) == 0.7
-    assert dict(compute_score("any", "```python\nprint(2)\n```", tests)) == {"score": 0.7, "acc": 0}
+    assert graded_score("any", "```python\nprint(int(input()) + 1)\n```", tests) == 1.0
+    assert graded_score("any", "```python\nprint(2)\n```", tests) == 0.7
+    assert dict(graded_score("any", "```python\nprint(2)\n```", tests)) == {"score": 0.7, "acc": 0}

@@ -11,7 +11,7 @@ import haloforge
 from haloforge.errors import InputError
 from haloforge.rewards import rows
 from haloforge.rewards.trl import code_reward, pass_reward
-from haloforge.rewards.verl import compute_score, pass_score
+from haloforge.rewards.verl import compute_score, graded_score, pass_score
 
 pytestmark = pytest.mark.compiler
 SUM, ZERO = "print(sum(map(int, input().split())))", "print(0)"
@@ -76,7 +76,7 @@ def test_rows_without_tests_warn_once_and_reward_no_empty_program(monkeypatch):
         warnings.simplefilter("always")
         assert rewards(code_reward, codes, expected="3", answer=ADD) == [0.5, 0, 0]
         assert rewards(pass_reward, codes) == [1, 0, 0]
-        assert compute_score("", ADD, "") == {"score": 0.5, "acc": 0}
+        assert graded_score("", ADD, "") == {"score": 0.5, "acc": 0}
     ours = [each for each in caught if each.category is UserWarning]  # not the collector's
     assert ["a row has no tests" in str(each.message) for each in ours] == [True]
 
@@ -130,5 +130,11 @@ def test_a_problem_error_does_not_stop_verl():
     tests = "def test_f(mocker):\n    assert f() == 1\n"
     right = "```python\ndef f():\n    return 1\n```"
     with pytest.warns(UserWarning, match="a completion gets 0, because .* no fixture 'mocker'"):
-        assert pass_score("any", right, tests) == compute_score("any", right, tests) == 0
+        assert pass_score("any", right, tests) == graded_score("any", right, tests) == 0
     assert pass_score("any", right, tests.replace("mocker", "tmp_path")) == 1
+
+
+@pytest.mark.compiler
+def test_the_function_that_verl_calls_by_default_gives_a_wrong_program_nothing():
+    assert (compute_score("", ZERO, STDIO), compute_score("", SUM, STDIO)) == (0, 1)
+    assert graded_score("", ZERO, STDIO) == 0.7
