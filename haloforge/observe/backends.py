@@ -12,6 +12,7 @@ from typing import Any, Protocol
 from haloforge.config.observe import ObserveSettings
 from haloforge.errors import ResourceError
 from haloforge.store.layout import LOGS, TENSORBOARD
+from haloforge.store.storage import is_in_job_folder
 
 # All versions of MLflow's server accept parameter values of 500 characters, and 100 in one request.
 _PARAM_CHARS = 500
@@ -134,6 +135,18 @@ class _Wandb:
 
     def close(self, failed: bool) -> None:
         self._run.finish(exit_code=int(failed))
+
+
+def check_mlflow() -> None:
+    """Raises ResourceError if MLflow's store would be deleted with a job's working folder."""
+    uri = os.environ.get("MLFLOW_TRACKING_URI") or "mlflow.db"
+    # `databricks` is the only name of a server that is not a URL.
+    if uri != "databricks" and is_in_job_folder(re.sub(r"^(?:sqlite:///|file:)", "", uri)):
+        raise ResourceError(
+            "observe.trackers includes mlflow, whose records would be deleted with this job's "
+            "temporary folder; set MLFLOW_TRACKING_URI on the cluster's nodes to a server or to an "
+            "absolute path that they share"
+        )
 
 
 class _Mlflow:

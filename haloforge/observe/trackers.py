@@ -19,7 +19,7 @@ from typing import Any
 from haloforge.config import by_dotted_name
 from haloforge.config.observe import ObserveSettings
 from haloforge.errors import ResourceError, first_line
-from haloforge.observe.backends import TRACKERS, Tracker, check_wandb, plain_name
+from haloforge.observe.backends import TRACKERS, Tracker, check_mlflow, check_wandb, plain_name
 from haloforge.observe.log import write
 from haloforge.schema import digest
 from haloforge.store.layout import LOGS
@@ -35,7 +35,8 @@ _OPTIONAL = ("wandb", "mlflow")
 
 
 def check_trackers(settings: ObserveSettings) -> None:
-    """Raises ResourceError for a tracker that is not installed or lacks its key."""
+    """Raises ResourceError for a tracker that is not installed, lacks its key, or would lose its
+    records."""
     for name in settings.trackers:
         if name in _OPTIONAL and importlib.util.find_spec(name) is None:
             raise ResourceError(
@@ -44,6 +45,8 @@ def check_trackers(settings: ObserveSettings) -> None:
             )
         if name == "wandb":
             check_wandb()
+        elif name == "mlflow":
+            check_mlflow()
 
 
 class Trackers:

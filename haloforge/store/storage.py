@@ -72,9 +72,14 @@ def check_address(location: str) -> None:
         )
 
 
+def is_in_job_folder(location: str | Path) -> bool:
+    """Returns whether `location` is inside Ray's temporary copy of a job's working folder."""
+    return "://" not in str(location) and _JOB_FOLDERS in str(Path(location).expanduser().resolve())
+
+
 def require_persistent_output(output: str | Path) -> None:
     """Raises InputError if `output` is inside Ray's temporary copy of a job's working folder."""
-    if "://" not in str(output) and _JOB_FOLDERS in str(Path(output).expanduser().resolve()):
+    if is_in_job_folder(output):
         raise InputError(
             f"{output} is in Ray's temporary copy of the job's working folder, and would be "
             "deleted when the job ends; give an absolute path that all nodes share (a run can also "

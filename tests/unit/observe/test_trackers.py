@@ -314,3 +314,17 @@ def test_mlflow_takes_many_settings(tmp_path, monkeypatch):
     experiment = client.get_experiment_by_name("haloforge")
     (run,) = client.search_runs([experiment.experiment_id])
     assert len(run.data.params) == 250 and run.data.params["a_at_7."] == "7"
+
+
+def test_a_job_is_refused_if_mlflow_would_write_to_its_temporary_folder(tmp_path, monkeypatch):
+    job = tmp_path / "runtime_resources/working_dir_files/_ray_pkg_0"
+    job.mkdir(parents=True)
+    monkeypatch.chdir(job)
+    settings = ObserveSettings(trackers=["mlflow"])
+    for lost in ("", "sqlite:///runs.db", "mlruns"):
+        monkeypatch.setenv("MLFLOW_TRACKING_URI", lost)
+        with pytest.raises(ResourceError, match="set MLFLOW_TRACKING_URI on the cluster's nodes"):
+            check_trackers(settings)
+    for kept in ("http://127.0.0.1:5000", "sqlite:////shared/runs.db", "file:///shared/mlruns"):
+        monkeypatch.setenv("MLFLOW_TRACKING_URI", kept)
+        check_trackers(settings)
