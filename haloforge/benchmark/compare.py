@@ -16,9 +16,10 @@ from haloforge.benchmark.results import (
     Result,
     faults_of,
     read_result,
+    trained_on_in,
     without_faulty_problems,
 )
-from haloforge.console.names import at_fault
+from haloforge.console.names import at_fault, seen_in_training
 from haloforge.errors import InputError
 from haloforge.store.layout import FINAL
 
@@ -127,6 +128,8 @@ def compare(results: Mapping[str, Result]) -> Comparison:
     ]
     if faults := faults_of(results.values()):
         warnings.append(f"left out of all measures: {at_fault(faults)}")
+    if trained := trained_on_in(results.values()):
+        warnings.append(f"left out of all measures: {seen_in_training(trained)}")
     for name, result in others:
         pairs[name] = _pair(result, reference, f"{name} and {reference_name}")
         # The digest covers the problems' contents, and the keys of `groups` are their ids.

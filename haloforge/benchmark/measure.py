@@ -11,6 +11,7 @@ attempt at a failed sample, with feedback. A problem is at fault if its own test
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from itertools import compress
 from pathlib import Path
 
 import numpy as np
@@ -27,6 +28,7 @@ from haloforge.benchmark.results import (
     RESULTS,
     Result,
     Throughput,
+    leaving_out,
     read_result,
     without_faulty_problems,
 )
@@ -38,7 +40,7 @@ from haloforge.benchmark.served import (
     with_server_defaults,
 )
 from haloforge.config import Settings, save_settings
-from haloforge.console.names import at_fault, plural
+from haloforge.console.names import at_fault, plural, seen_in_training
 from haloforge.episodes.kinds import with_episode_prompt
 from haloforge.errors import InputError
 from haloforge.model.bases import BUNDLED, BUNDLED_HUB_ID
@@ -70,7 +72,7 @@ from haloforge.tasks.benchmark_problems import (
     problems_to_measure,
     with_protocol,
 )
-from haloforge.tasks.keys import question_of
+from haloforge.tasks.keys import known_by, question_of
 from haloforge.tasks.problems import prompts_digest, stored_problems_digest
 from haloforge.tasks.prompt_styles import EvalPlusStyle, PromptStyle
 from haloforge.tasks.suites.protocol import HALOFORGE_PROTOCOL, OFFICIAL
@@ -110,6 +112,7 @@ def benchmark(
     identity, noted = _identity(session, policy, settings, measured, sampling)
     title = f"benchmark {displayed_location(policy.name)}"
     _report_problems(session, policy, settings, measured, title)
+    trained = _left_out_as_trained(session, policy, measured, title)
     if settings.generate.answer_tokens != given.generate.answer_tokens:
         limit = settings.generate.answer_tokens
         session.report.say(f"{title}: this service's models may reason, and get {limit} tokens")
@@ -135,6 +138,7 @@ def benchmark(
             )
             _sample_and_judge(session, job, settings)
         result = _score_and_export(session, job, settings, measured, identity["system"])
+        result = leaving_out(result, faults=(), trained=trained)
         if result.at_fault:
             session.report.say(f"{title}: left out of all measures: {at_fault(result.at_fault)}")
         session.report.result(_headline(result))
@@ -205,7 +209,6 @@ def _report_problems(
             f"{plural(len(problems), 'problem')}, prompt style {suite['prompt_style']}, protocol "
             f"{settings.benchmark.protocol}"
         )
-    _warn_of_training(session, policy, problems, title)
     # Warn if the model was trained on SQL prompts in another format.
     if warning := other_sql_prompts(policy, problems, settings.sql):
         session.report.warn(f"{title}: warning: {warning}")
@@ -264,24 +267,50 @@ def _read_repairs(output: Path, attempts: int) -> list[Judged] | None:
     return [row for folder in folders for row in read_judged(folder)]
 
 
-def _warn_of_training(
-    session: Session, policy: Policy, problems: Sequence[Problem], title: str
-) -> None:
-    """Warns if the policy was trained on any of these problems, by comparing digests of prompts."""
+def _trained_problems(session: Session, policy: Policy, problems: Sequence[Problem]) -> list[str]:
+    """Returns the ids of the problems that the policy was trained on, by their prompts or tasks."""
     known = trained_on(policy.folder or policy.base.path)
-    seen = np.isin(np.fromiter(map(question_of, problems), np.uint64), known)
+    if not len(known):
+        return []
     rollout = session.settings.rollout
-    if rollout.max_turns > 1:
-        # SFT on episodes has seen the problems together with the tool's instructions.
-        questions = (question_of(with_episode_prompt(problem, rollout)) for problem in problems)
-        seen |= np.isin(np.fromiter(questions, np.uint64), known)
-    if seen.any():
-        first = problems[int(seen.argmax())].problem_id
+    ids = []
+    digests = []
+    for problem in problems:
+        keys = known_by(problem)
+        if rollout.max_turns > 1:
+            # SFT on episodes has seen the problems together with the tool's instructions.
+            keys.append(question_of(with_episode_prompt(problem, rollout)))
+        ids += [problem.problem_id] * len(keys)
+        digests += keys
+    return [*dict.fromkeys(compress(ids, np.isin(np.array(digests, np.uint64), known)))]
+
+
+def _left_out_as_trained(
+    session: Session, policy: Policy, measured: Measured, title: str
+) -> list[str]:
+    """Returns the ids of a suite's problems that the policy was trained on, which do not count.
+    Raises InputError if no others remain.
+
+    The user's own problems all count, since a model may be measured on its training set on purpose.
+    """
+    trained = _trained_problems(session, policy, measured.problems)
+    if not trained:
+        return []
+    if measured.suite is None:
         session.report.warn(
-            f"{title}: warning: the model was trained on {seen.sum()} of these "
-            f"{plural(len(problems), 'problem')}, such as '{first}', so the result overstates "
-            "what it can do on new ones; for a fair score, use problems that it was not trained on"
+            f"{title}: warning: the model was trained on {len(trained)} of these "
+            f"{plural(len(measured.problems), 'problem')}, such as '{trained[0]}', so the result "
+            "overstates what it can do on new ones; for a fair score, use problems that it was not "
+            "trained on"
         )
+        return []
+    if len(trained) == len(measured.problems):
+        raise InputError(
+            f"{title}: the model was trained on all of these problems of "
+            f"{measured.suite['title']}, so it has no fair score on them; use another suite"
+        )
+    session.report.say(f"{title}: left out of all measures: {seen_in_training(trained)}")
+    return trained
 
 
 def with_original_defaults(settings: Settings, output: Path) -> Settings:
@@ -439,6 +468,8 @@ def _title(result: Result) -> str:
     missing = "" if result.complete else f" Incomplete: {result.infra_errors} samples were lost."
     if result.at_fault:
         missing += f" Left out: {at_fault(result.at_fault)}."
+    if result.trained_on:
+        missing += f" Left out: {plural(len(result.trained_on), 'problem')} of the training data."
     return (
         f"{plural(result.problems, 'problem')} of `{Path(config.prompts).name}`{left_out}, "
         f"{plural(result.samples, 'sample')} each at temperature {config.temperature:g}"

@@ -20,7 +20,7 @@ from pydantic import NonNegativeInt, ValidationError, model_validator
 
 from haloforge.benchmark.coverage import Coverage
 from haloforge.benchmark.passk import Estimate, estimate, pass_at_k
-from haloforge.console.names import at_fault
+from haloforge.console.names import at_fault, seen_in_training
 from haloforge.errors import InputError
 from haloforge.files.jsonl import first_fault
 from haloforge.model.probe import PolicyCheck
@@ -179,6 +179,8 @@ class Result(Row):
     - `infra_errors` counts the samples that could not be judged. If there are any, the result is
       incomplete.
     - `at_fault` holds the ids of the problems with faulty tests, which are left out.
+    - `trained_on` holds the ids of a suite's problems that are left out because the model, or one
+      that it is compared with, was trained on them.
     - `policy_check` says how well the engines reproduced the trained policy.
     - `coverage` holds pass@1 over all tasks, if some tasks could not be judged.
 
@@ -217,6 +219,7 @@ class Result(Row):
     policy_check: PolicyCheck | None = None
     episodes: EpisodeCounts | None = None
     coverage: Coverage | None = None
+    trained_on: list[str] = []
 
     @model_validator(mode="after")
     def _agrees(self) -> "Result":
@@ -415,21 +418,29 @@ def faults_of(results: Iterable[Result]) -> list[str]:
     return sorted({problem for result in results for problem in result.at_fault})
 
 
-def without_faulty_problems(results: Mapping[_Name, Result]) -> dict[_Name, Result]:
-    """Returns the results without the problems whose tests are faulty in any of them.
+def trained_on_in(results: Iterable[Result]) -> list[str]:
+    """Returns the ids of the problems that the model of any of the results was trained on."""
+    return sorted({problem for result in results for problem in result.trained_on})
 
-    This makes them cover the same problems. Results can differ in this, because a faulty test shows
-    only when a program gets as far as running it. `shares` and `outcomes` are not recomputed.
-    Raises InputError if a result has no problem left.
+
+def without_faulty_problems(results: Mapping[_Name, Result]) -> dict[_Name, Result]:
+    """Returns the results without the problems that any of them leaves out, because their tests are
+    faulty or its model was trained on them.
+
+    This makes them cover the same problems. `shares` and `outcomes` are not recomputed. Raises
+    InputError if a result has no problem left.
     """
     faults = faults_of(results.values())
-    return {name: _without(result, faults) for name, result in results.items()}
+    trained = trained_on_in(results.values())
+    return {name: leaving_out(result, faults, trained) for name, result in results.items()}
 
 
-def _without(result: Result, faults: Sequence[str]) -> Result:
-    """Returns `result` with its measures recomputed as if the problems in `faults` had no
-    samples."""
-    removed = {name for name in faults if name in result.per_problem} - {*result.at_fault}
+def leaving_out(result: Result, faults: Sequence[str], trained: Sequence[str]) -> Result:
+    """Returns `result` with its measures recomputed as if the problems in `faults` and `trained`
+    had no samples."""
+    new_faults = (result.per_problem.keys() & faults) - {*result.at_fault}
+    new_trained = (result.per_problem.keys() & trained) - {*result.trained_on}
+    removed = new_faults | new_trained
     if not removed:
         return result
     counts = {
@@ -437,9 +448,10 @@ def _without(result: Result, faults: Sequence[str]) -> Result:
         for name, problem in result.per_problem.items()
     }
     if not any(problem.n for problem in counts.values()):
+        left_out = at_fault(faults) if faults else seen_in_training(trained)
         raise InputError(
-            f"no problem is left to compare after leaving out {at_fault(faults)}; fix those "
-            "tests, or use other problems"
+            f"no problem is left to compare after leaving out {left_out}; "
+            f"{'fix those tests, or ' if faults else ''}use other problems"
         )
     settings = result.settings
     attempts = result.repairs.attempts if result.repairs else 1
@@ -450,7 +462,8 @@ def _without(result: Result, faults: Sequence[str]) -> Result:
         "repairs": repaired(counts, attempts, settings.resamples, settings.seed),
         "infra_errors": lost,
         "complete": not lost,
-        "at_fault": sorted([*result.at_fault, *removed]),
+        "at_fault": sorted([*result.at_fault, *new_faults]),
+        "trained_on": sorted([*result.trained_on, *new_trained]),
         "per_problem": counts,
     }
     return result.model_copy(update=changed)

@@ -27,3 +27,10 @@ def at_fault(problems: Collection[str], samples: int = 0) -> str:
     of = f"{plural(samples, 'sample')} of " if samples else ""
     names = abbreviated_list(problems)
     return f"{of}{plural(len(problems), 'problem')} whose own tests are at fault: {names}"
+
+
+def seen_in_training(problems: Collection[str]) -> str:
+    """Returns a phrase such as `2 problems that were trained on: a, b`."""
+    verb = "was" if len(problems) == 1 else "were"
+    names = abbreviated_list(problems)
+    return f"{plural(len(problems), 'problem')} that {verb} trained on: {names}"

@@ -1,6 +1,7 @@
-"""Records which questions a model was trained on, so that a benchmark can warn about them.
+"""Records which questions a model was trained on, so that a benchmark can recognise them.
 
-A question is a problem's prompt. The record is a file of 64-bit digests in the model's folder.
+A question is a problem's prompt. The record is a file of 64-bit digests in the model's folder. It
+also has digests of the ids of public tasks, which other sets ask in other words.
 """
 
 from collections.abc import Iterable

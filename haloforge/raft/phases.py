@@ -45,7 +45,7 @@ from haloforge.schema import Problem, digest
 from haloforge.store.clock import StageTimer
 from haloforge.store.layout import DROPPED, INFO_FILE, OPTIMIZER, SECONDS, TRAINED, CycleFolder
 from haloforge.store.remote import upload_if_remote
-from haloforge.tasks.keys import question_of
+from haloforge.tasks.keys import known_by
 from haloforge.train.objectives import BatchSize
 from haloforge.train.settings import TrainSettings
 
@@ -279,6 +279,7 @@ class TrainingCycle:
         objective.skipped = BatchSize(
             counts.get("skipped_rows", 0), counts.get("skipped_tokens", 0)
         )
+        sampled = self._sampled_problems(selection) if selection else []
         update = PolicyUpdate(
             policy=policy,
             rows=self._rows().typed_rows(),
@@ -291,7 +292,7 @@ class TrainingCycle:
             data=describe_data(run),
             objective=objective,
             sampler=self._sampling_policy,
-            questions=map(question_of, self._sampled_problems(selection)) if selection else (),
+            questions=(key for problem in sampled for key in known_by(problem)),
             facts=self._facts(selection) if selection else None,
             optimizer=self._optimizer_folders() if run.schedule.keeps_optimizer else None,
             defer_optimizer=selection is not None and self._may_save_in_background(policy),

@@ -32,8 +32,7 @@ from haloforge.store.run import identity_of, open_run, stored_identity
 from haloforge.tasks import format_5
 from haloforge.tasks.chat import ensure_template
 from haloforge.tasks.encoding import encode_example
-from haloforge.tasks.keys import question_digest
-from haloforge.tasks.sft import common_system, hold_out, read_sft
+from haloforge.tasks.sft import common_system, digests_of, hold_out, read_sft
 from haloforge.tasks.tools import has_tools
 from haloforge.train.attention import BLOCK_TOKENS
 from haloforge.train.batching import Batcher
@@ -107,9 +106,8 @@ def sft(
             system=common_system(rows),
             data=f"Supervised fine-tuning on `{Path(str(settings.sft.data)).name}`.",
             validation=held_out,
-            # These digests of the prompts let a benchmark warn if its problems were trained on.
-            # A conversation's prompt is all of its turns but the last.
-            questions=(question_digest(row[:-1]) for row in rows),
+            # These digests let a benchmark recognise the problems that were trained on.
+            questions=digests_of(rows, settings.sft.data, settings.language),
             with_tools=any(map(has_tools, rows)),
         )
         return train_policy(session, update)

@@ -9,6 +9,7 @@ among n texts is n^2 / 2^65, which is one in thirty million for a million rows.
 names related problems, which must stay on the same side of a split.
 """
 
+import re
 from collections.abc import Sequence
 from typing import Any
 
@@ -23,6 +24,9 @@ from haloforge.tasks.tools import asked_part
 
 Digests = NDArray[np.uint64]
 Mask = NDArray[np.bool_]
+# Matches the id of a public benchmark's task in any of its forms, such as `mbpp/602`, `Mbpp/602`,
+# the port `mbpp/602/rust` and `multipl-e/go/HumanEval_3_below_zero`.
+_PUBLIC_TASK = re.compile(r"(?i)(?:multipl-e/\w+/)?(mbpp|humaneval)[/_](\d+)(?:[/_].*)?")
 
 
 def encodable(value: object) -> str:
@@ -67,6 +71,20 @@ def question_of(problem: Problem) -> int:
     """Returns the `question_digest` of a problem's prompt, in the form in which the model sees
     it."""
     return question_digest(Task(problem).prompt.turns)
+
+
+def task_digest(problem_id: object) -> int | None:
+    """Returns a digest that is the same for a task of MBPP or HumanEval in every set that has it,
+    however that words its prompt. Returns None for other ids, which different sets may share."""
+    match = _PUBLIC_TASK.fullmatch(str(problem_id))
+    return digest64("task", match[1].lower(), int(match[2])) if match else None
+
+
+def known_by(problem: Problem) -> list[int]:
+    """Returns the digests that recognise a problem in other data sets: of its question, and of its
+    task if it has one."""
+    task = task_digest(problem.problem_id)
+    return [question_of(problem)] if task is None else [question_of(problem), task]
 
 
 def mixed(values: Digests) -> Digests:

@@ -1,7 +1,8 @@
 """Reads the data for supervised fine-tuning: conversations that end with the answer to train on."""
 
 from array import array
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
 from typing import Any, cast
@@ -22,6 +23,7 @@ from haloforge.tasks.format_4 import conversation_of_format_4
 from haloforge.tasks.forms.adapter import LeftOut
 from haloforge.tasks.forms.native import conversation_in
 from haloforge.tasks.hermes import as_tags
+from haloforge.tasks.keys import question_digest, task_digest
 from haloforge.tasks.language_request import without_note
 from haloforge.tasks.placeholders import PLACEHOLDER_REASON, has_placeholder_question
 from haloforge.tasks.problems import (
@@ -204,6 +206,28 @@ def hold_out(
         View(trained, lambda index: rows[trained[index]]),
         View(validated, lambda index: rows[validated[index]]),
     )
+
+
+def digests_of(
+    rows: Iterable[list[Message]], source: str | None, language: str | None
+) -> Iterator[int]:
+    """Yields the digests of the questions in `rows`, which were read from `source`, and those of
+    the public tasks among them (`task_digest`)."""
+    questions = {question_digest(row[:-1]) for row in rows}  # The last turn is the answer.
+    yield from questions
+    if source is None or (source in BUNDLED and not Path(source).exists()):
+        return
+    # A conversation has no id, so the ids are looked up in the file.
+    file_rows = rows_in(local_path(source))
+    for index in range(len(file_rows)):
+        row = file_rows[index]
+        task = task_digest(row.get("problem_id") or row.get("task_id"))
+        if task is None:
+            continue
+        with suppress(InputError):  # A resumed run may have a row that today's rules refuse.
+            turns = conversation_in(row, file_rows.place(index), language, set())
+            if not isinstance(turns, LeftOut) and question_digest(turns[:-1]) in questions:
+                yield task
 
 
 def common_system(rows: Iterable[list[Message]]) -> str | None:

@@ -13,7 +13,10 @@ from haloforge.cli.render.tables import Rows, comparison_rows
 from haloforge.console.sanitize import one_line
 
 # The JSON comparison includes these fields of each model's result.
-_FIELDS = {"policy", "problems", "samples", "infra_errors", "complete", "at_fault", "measures"}
+_FIELDS = {
+    *("policy", "problems", "samples", "infra_errors", "complete"),
+    *("at_fault", "trained_on", "measures"),
+}
 
 
 def comparison_markdown(comparison: Comparison) -> str:

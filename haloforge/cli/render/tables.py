@@ -19,7 +19,7 @@ from rich.text import Text
 from haloforge.benchmark.compare import Comparison, protocol_of, with_short_names
 from haloforge.benchmark.coverage import Coverage
 from haloforge.benchmark.passk import Estimate
-from haloforge.benchmark.results import Result, faults_of
+from haloforge.benchmark.results import Result, faults_of, trained_on_in
 from haloforge.benchmark.summary import (
     Estimates,
     control_sentence,
@@ -28,7 +28,7 @@ from haloforge.benchmark.summary import (
     signed,
     worse_sentence,
 )
-from haloforge.console.names import abbreviated_list, at_fault, plural
+from haloforge.console.names import abbreviated_list, at_fault, plural, seen_in_training
 from haloforge.console.output import standard_output
 from haloforge.console.sanitize import one_line, visible
 from haloforge.schema import UNSCORED, Outcome, num_scored
@@ -168,6 +168,8 @@ def _summary_lines(results: Mapping[str, Result]) -> list[str]:
             lines.append(f"{name}: {result.coverage}")
     if faults := faults_of(results.values()):
         lines.append(f"Left out of all metrics: {at_fault(faults)}")
+    if trained := trained_on_in(results.values()):
+        lines.append(f"Left out of all metrics: {seen_in_training(trained)}")
     if not any(m.startswith("pass@") for result in results.values() for m in result.measures):
         lines.append("No problem has tests: only compilation was checked, not correctness.")
     return lines

@@ -12,7 +12,7 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 import pytest
 
-from haloforge.benchmark.measure import _warn_of_training
+from haloforge.benchmark.measure import _left_out_as_trained
 from haloforge.config import load_settings
 from haloforge.console.progress import Report
 from haloforge.data.plan import plan
@@ -176,7 +176,8 @@ def test_a_benchmark_warns_about_what_an_earlier_stage_trained_on(file, tmp_path
         folder.mkdir()
         record_questions(folder, [question_digest([{"role": "user", "content": question}])], parent)
     problems = read_problems(file(LANGUAGES[1], {"prompt": "New."}))
-    _warn_of_training(FakeSession(), SimpleNamespace(folder=raft), problems, "b")
+    measured = SimpleNamespace(problems=problems, suite=None)
+    assert not _left_out_as_trained(FakeSession(), SimpleNamespace(folder=raft), measured, "b")
     assert "was trained on 1 of these 2 problems" in capsys.readouterr().err
 
 
