@@ -2,12 +2,18 @@
 
 A judgement is the result of compiling and testing one program. Caching pays because models repeat
 themselves: in RAFT, a third of the correct completions contain a program that was seen before.
+
+A program may pass or fail by chance, and one such run must not decide every later benchmark. So the
+judgement of a run serves only the verifier that made it, until a second verifier has run the
+program too and agrees. A program that asks for random numbers or the time is never cached.
 """
 
 import functools
 import hashlib
 import json
 import platform
+import re
+import secrets
 import sqlite3
 import warnings
 from dataclasses import asdict
@@ -24,6 +30,20 @@ TABLE = "CREATE TABLE IF NOT EXISTS judgements (key TEXT PRIMARY KEY, judgement 
 # This statement deletes all but the newest judgements. Its parameter is the number to keep.
 DELETE_OLDEST = "DELETE FROM judgements WHERE rowid <= (SELECT max(rowid) FROM judgements) - ?"
 _REPEATABLE_KEY = "lasting"  # The key under which `Judgement.is_repeatable` is stored.
+# Under this key, a judgement that no second run has confirmed has the id of its cache object.
+_ONLY_FOR_KEY = "only_for"
+_NOBODY = "nobody"  # A judgement that a second run has contradicted is only for this id.
+_CHANCE = re.compile(
+    r"(?i)random|\bs?rand(?:\b|_)|mt19937|shuffle|\bsecrets\b|uuid"  # Random numbers
+    r"|\b(?:time|clock|perf_counter|monotonic)(?:_ns)?\s*\(|\bnow\s*\(|nanoTime|TimeMillis"  # Time
+    r"|\bnew Date\s*\(\s*\)|\bDateTime\.(?:Utc)?Now\b"
+)
+
+
+def uses_chance(code: str) -> bool:
+    """Returns whether a program seems to use random numbers or the time. Two runs of such a program
+    could agree by luck."""
+    return _CHANCE.search(code) is not None
 
 
 def content_key(*parts: Any) -> str:
@@ -54,6 +74,7 @@ class JudgementCache:
     def __init__(self, folder: Path, rows: int = MAX_ROWS) -> None:
         self._database: sqlite3.Connection | None = None
         self.hits = 0
+        self._id = secrets.token_hex(8)
         # Each machine gets a separate file, because SQLite's write-ahead log works on only one
         # machine, and machines may share a home directory.
         self.path = folder / f"judgements-{platform.node()}.sqlite"
@@ -69,22 +90,37 @@ class JudgementCache:
         self._execute(DELETE_OLDEST, rows)
 
     def get(self, key: str) -> Judgement | None:
-        """Returns the judgement that is stored under `key`, or None."""
-        rows = self._execute("SELECT judgement FROM judgements WHERE key = ?", key)
-        if not rows:
+        """Returns the judgement that is stored under `key`, or None if it has to be made again."""
+        fields = self._fields(key)
+        if fields is None or fields.pop(_ONLY_FOR_KEY) not in (None, self._id):
             return None
         self.hits += 1
-        fields = json.loads(rows[0][0])
         fields["is_repeatable"] = fields.pop(_REPEATABLE_KEY)
         return Judgement(**{**fields, "outcome": Outcome(fields["outcome"])})
 
-    def put(self, key: str, judgement: Judgement) -> None:
-        """Stores `judgement`, unless judging the same program again might give another result."""
-        if judgement.is_repeatable and judgement.outcome is not Outcome.INFRA_ERROR:
-            fields = asdict(judgement)
-            fields[_REPEATABLE_KEY] = fields.pop("is_repeatable")
-            text = json.dumps(fields, ensure_ascii=False)
-            self._execute("INSERT OR IGNORE INTO judgements VALUES (?, ?)", key, text)
+    def put(self, key: str, judgement: Judgement, needs_second_run: bool = False) -> None:
+        """Stores `judgement`, unless judging the same program again might give another result. With
+        `needs_second_run`, other verifiers get it only if it agrees with an earlier judgement."""
+        if not judgement.is_repeatable or judgement.outcome is Outcome.INFRA_ERROR:
+            return
+        fields = asdict(judgement)
+        fields[_REPEATABLE_KEY] = fields.pop("is_repeatable")
+        fields[_ONLY_FOR_KEY] = self._only_for(key, fields) if needs_second_run else None
+        text = json.dumps(fields, ensure_ascii=False)
+        self._execute("INSERT OR REPLACE INTO judgements VALUES (?, ?)", key, text)
+
+    def _only_for(self, key: str, fields: dict[str, Any]) -> str | None:
+        """Returns who may reuse a new judgement, given the one that is stored. None is everyone."""
+        earlier = self._fields(key)
+        if earlier is None:
+            return self._id
+        results = ("outcome", "tests_passed", "reward", "result_hash")
+        agrees = all(earlier[name] == fields[name] for name in results)
+        return None if agrees and earlier[_ONLY_FOR_KEY] != _NOBODY else _NOBODY
+
+    def _fields(self, key: str) -> dict[str, Any] | None:
+        rows = self._execute("SELECT judgement FROM judgements WHERE key = ?", key)
+        return dict(json.loads(rows[0][0])) if rows else None
 
     def _execute(self, statement: str, *values: Any) -> list[Any]:
         """Runs an SQL statement and returns its rows. A disabled cache returns no rows."""

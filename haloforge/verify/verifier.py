@@ -27,7 +27,7 @@ from haloforge.schema import Outcome, Problem, Verdict
 from haloforge.store.cache import cache_folder
 from haloforge.verify import rewards, toolchains
 from haloforge.verify.answers import program_of, traits_of
-from haloforge.verify.cache import JudgementCache
+from haloforge.verify.cache import JudgementCache, uses_chance
 from haloforge.verify.compiler_fixes import fixed_by_compiler
 from haloforge.verify.converted_calls import adjusted_for
 from haloforge.verify.custom_sources import VerifierSource
@@ -399,16 +399,20 @@ class Verifier:
                 diagnostics=_clip(judgement.diagnostics),
                 failed_test=judgement.failed_test and _clip(judgement.failed_test),
             )
-            if not _MISSING_DEPENDENCY.search(judgement.diagnostics):
-                self.cache.put(key, judgement)
+            has_run = judgement.outcome not in _COMPILER_OUTCOMES
+            is_luck = has_run and uses_chance(program.code)
+            if not (is_luck or _MISSING_DEPENDENCY.search(judgement.diagnostics)):
+                self.cache.put(key, judgement, needs_second_run=has_run)
         return trial.toolchain, _with_uncached_parts(judgement, trial)
 
 
+_COMPILER_OUTCOMES = (Outcome.COMPILE_ERROR, Outcome.COMPILED, Outcome.COMPILED_WITH_WARNINGS)
 _MISSING_DEPENDENCY = re.compile(
-    r"No module named|No such file or directory|Cannot find module|command not found"
+    r"No module named|No such file or directory|Cannot find module|(?:command|:) not found"
+    r"|error while loading shared libraries"
 )
-"""Matches diagnostics about a missing package or header. Such judgements are not cached, because
-the user may install what is missing."""
+"""Matches diagnostics about a missing package, header or tool. Such judgements are not cached,
+because the user may install what is missing."""
 
 
 def _with_snapshots(problem: Problem) -> Problem:

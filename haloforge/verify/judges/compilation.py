@@ -5,6 +5,7 @@ An `answer` is the code that was extracted from a completion, with the language 
 `from_file` says that a YAML file defines it. A result is `clean` if its command succeeded.
 """
 
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
@@ -28,6 +29,11 @@ from haloforge.verify.storage.outputs import NO_OUTPUTS
 from haloforge.verify.storage.trees import Tree, built_files, packed
 from haloforge.verify.toolchains import Toolchain, as_installed
 
+# Matches the errors of a compiler or linker that is missing, or that lacks a part of itself.
+_CANNOT_START = re.compile(
+    rb"(?:command|[:`]) not found|error while loading shared libraries|cannot execute"
+    rb"|: Permission denied|cannot find [^\s\w]*ld\b"
+)
 # A successful, empty result that stands in for the compilation if a language has no such step.
 _NOT_COMPILED = RunResult(
     exit_code=0,
@@ -102,8 +108,7 @@ def compile_answer(
                 result = _run_compiler(
                     command, all_files, toolchain, sandbox, cached.with_room(limits), function_alone
                 )
-            marker = toolchain.maybe_broken
-            if marker and marker in result.stderr and not result.clean:
+            if not result.clean and _sign_of_damage(result, toolchain):
                 _require_still_working(toolchain, code, sandbox, settings)
         # A check such as a linter gets the code as it was written, without the added header.
         if result.clean and toolchain.check:
@@ -150,11 +155,17 @@ def _run_compiler(
     return result
 
 
+def _sign_of_damage(result: RunResult, toolchain: Toolchain) -> bool:
+    """Returns whether a compilation printed an error that a damaged installation causes."""
+    marker = toolchain.maybe_broken
+    return bool((marker and marker in result.stderr) or _CANNOT_START.search(result.stderr))
+
+
 def _require_still_working(
     toolchain: Toolchain, code: str, sandbox: Sandbox, settings: VerifySettings
 ) -> None:
     """Raises InfraError if the language's example fails to compile too, as it does after the
-    compiler was replaced during a run. The errors of `code` alone prove nothing, because a program
+    compiler was replaced or removed. The errors of `code` alone prove nothing, because a program
     can make the compiler print any text."""
     example = LANGUAGES[toolchain.language].prints_42
     if code == example:  # This is the check at the start of a run, which reports failures itself.
@@ -162,7 +173,7 @@ def _require_still_working(
     files = {toolchain.source: example.encode()}
     limits = compile_limits(settings)
     result = sandbox.run(toolchain.compile, files, b"", limits, toolchain.executable)
-    if toolchain.maybe_broken in result.stderr:
+    if not result.clean and _sign_of_damage(result, toolchain):
         error = result.stderr.decode(errors="replace").partition("\n")[0]
         raise InfraError(
             f"{toolchain.version[0]} cannot compile even a correct program ({error}); if it was "

@@ -1,5 +1,9 @@
 """What was judged is not run again, unless it may end otherwise."""
 
+import shutil
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
 import pytest
 
 from haloforge.schema import Limits, Outcome, Problem, Test
@@ -46,11 +50,15 @@ def folder(tmp_path, monkeypatch):
     return tmp_path
 
 
-def test_the_same_program_is_judged_once_over_verifiers(monkeypatch):
+def test_the_same_program_is_judged_once_by_a_verifier_and_twice_by_all(monkeypatch):
     first = Counted(monkeypatch, ADD)
     verdict = first.judge(RIGHT)
     assert verdict["outcome"] == Outcome.PASSED
+    assert first.judge(RIGHT) == verdict
     assert first.boxes == 2  # compilation and test
+    second = Counted(monkeypatch, ADD)
+    verdict = second.judge(RIGHT)
+    assert (verdict["outcome"], second.boxes) == (Outcome.PASSED, 2)
     again = Counted(monkeypatch, ADD)
     assert again.judge(f"Here it is:\n{RIGHT}") == verdict
     assert again.boxes == 0
@@ -73,7 +81,8 @@ def test_the_same_program_is_judged_once_over_verifiers(monkeypatch):
     ],
 )
 def test_other_tests_limits_or_judges_are_judged_apart(monkeypatch, change, settings):
-    Counted(monkeypatch, ADD).judge(RIGHT)
+    for _ in range(2):
+        Counted(monkeypatch, ADD).judge(RIGHT)
     other = Counted(monkeypatch, ADD.model_copy(update=change), **settings)
     other.judge(RIGHT)
     assert other.boxes > 0
@@ -83,6 +92,8 @@ def test_other_tests_limits_or_judges_are_judged_apart(monkeypatch, change, sett
     ("code", "outcome"),
     [
         ("while True: pass", Outcome.TIMEOUT),
+        ("import random; print(random.choice([3, 3]))", Outcome.PASSED),
+        ("import time; print(3 + (time.time() < 0))", Outcome.PASSED),
         ("import time; time.sleep(0.6); print(3)", Outcome.PASSED),  # near its deadline
         ("import os, signal; os.kill(os.getpid(), signal.SIGKILL)", Outcome.RUNTIME_ERROR),
         ("raise OSError('Cannot allocate memory')", Outcome.MEMORY_LIMIT),
@@ -93,6 +104,45 @@ def test_what_may_end_otherwise_is_judged_anew(monkeypatch, code, outcome):
     for boxes in (2, 4):
         assert counted.judge(f"```python\n{code}\n```")["outcome"] == outcome
         assert counted.boxes == boxes
+
+
+def test_what_a_second_run_contradicts_is_never_reused(folder):
+    passed, failed = Judgement(Outcome.PASSED, compiled=True), Judgement(Outcome.WRONG_ANSWER)
+    caches = [JudgementCache(folder) for _ in range(4)]
+    for cache, judgement in zip(caches, (passed, failed, failed, failed), strict=True):
+        assert cache.get("key") is None
+        cache.put("key", judgement, needs_second_run=True)
+    assert [cache.get("key") for cache in caches] == [None] * 4
+
+
+@pytest.mark.parametrize(
+    "damaged", [None, "echo 'gcc: error while loading shared libraries: libcc.so' >&2; exit 127"]
+)
+def test_a_compiler_that_breaks_blames_no_program(damaged):
+    """The compiler is a script that passes the work on, in a folder of `verify.path`."""
+    with TemporaryDirectory() as tools:
+        Path(tools).chmod(0o755)
+        compiler, real = Path(tools, "real"), shutil.which("gcc")
+        for script, text in (("gcc", f'exec {compiler} "$@"'), ("real", f'exec {real} "$@"')):
+            Path(tools, script).write_text(f"#!/bin/sh\n{text}\n")
+            Path(tools, script).chmod(0o755)
+        problem = ADD.model_copy(update={"language": "c"})
+        code = 'int puts(const char *);\nint main() { puts("3"); }'
+        sample = {"sample_id": "s", "problem_id": "add", "code": code}
+        settings = VerifySettings(path=tools)
+        verifier = Verifier(settings, {"add": problem})
+        working = compiler.read_text()
+        if damaged:
+            compiler.write_text(f"#!/bin/sh\n{damaged}\n")
+        else:
+            compiler.unlink()
+        assert verifier.verify(sample)["outcome"] == Outcome.INFRA_ERROR
+        compiler.write_text(working)
+        compiler.chmod(0o755)
+        for each in (verifier, Verifier(settings, {"add": problem})):
+            assert each.verify(sample)["outcome"] == Outcome.PASSED
+        forged = sample | {"code": "#error /bin/sh: 1: gcc: not found"}
+        assert verifier.verify(forged)["outcome"] == Outcome.COMPILE_ERROR
 
 
 def test_without_boxes_nothing_is_kept(folder):

@@ -193,7 +193,7 @@ def test_the_cache_tells_verifiers_apart(tmp_path, monkeypatch):
         return outcome, len(boxes)
 
     name = own(tmp_path / "own.py", RUNS)
-    assert judged(name) == ("passed", 1)
+    assert judged(name) == judged(name) == ("passed", 1)  # The second run confirms the first.
     assert judged(name) == ("passed", 0)
     assert judged(name, PROBLEM.model_copy(update={"tags": ["other"]})) == ("passed", 1)
     stricter = own(tmp_path / "own.py", RUNS.replace('b"42', 'b"43'))
