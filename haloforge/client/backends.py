@@ -184,8 +184,8 @@ def _backend_at(url: str) -> Backend:
     # If the URL belongs to a known service, requests must suit that service.
     for each in backends().values():
         if urlsplit(each.url).netloc == urlsplit(url).netloc.lower():
-            known = each.model_dump(include={"limit_field", "answer_tokens", "takes_top_p"})
-            return backend.model_copy(update=known)
+            needs = each.model_dump(include={"limit_field", "answer_tokens", "takes_top_p"})
+            return backend.model_copy(update=needs)
     return backend
 
 

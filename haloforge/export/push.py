@@ -182,7 +182,7 @@ def push(
     api = HfApi()
     try:
         address = api.create_repo(repository, private=not public, exist_ok=True)
-        info = api.repo_info(address.repo_id)
+        info = api.model_info(address.repo_id)
         if not (public or info.private):
             raise InputError(f"{repository} exists and is public; add --public to upload to it")
         outdated = _outdated((file.rfilename for file in info.siblings or ()), upload)

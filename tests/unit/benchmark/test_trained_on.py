@@ -25,14 +25,14 @@ IDS = ["Mbpp/2", "Mbpp/3", "Mbpp/602", "Mbpp/603"]
 
 
 @pytest.fixture
-def prepared(tmp_path):
+def prepared(tmp_path_factory):
     """Prepares two tasks of MBPP's training split for a purpose."""
 
     def prepare(purpose):
-        source = jsonl(tmp_path / "mbpp.jsonl", [mbpp(602, 2), mbpp(603, 3)])
-        output = tmp_path / f"{purpose}.jsonl"
+        folder = tmp_path_factory.mktemp("train")
+        source = jsonl(folder / "train.jsonl", [mbpp(602, 2), mbpp(603, 3)])
+        output = folder / f"{purpose}.jsonl"
         words = "--dataset", "mbpp", "--from", source, "--for", purpose, "--no-test"
-        words += ("--allow-test-data",)  # The temporary folder is named like a test split.
         done = CliRunner().invoke(cli, ["data", "prepare", *map(str, words), f"--output={output}"])
         assert done.exit_code == 0, done.exception
         return str(output)
