@@ -22,8 +22,8 @@ from haloforge.model.adapter import find_info
 from haloforge.model.architecture import causal_config, layer_configs, require_unquantised
 from haloforge.model.bases import check_name, default_base
 from haloforge.model.lora import is_plain
-from haloforge.model.names import model_in
 from haloforge.model.policy import Policy, resolve_policy
+from haloforge.model.run_model import model_in
 from haloforge.store.storage import is_served
 from haloforge.train.objectives import find_objective
 

@@ -1,9 +1,8 @@
 """Custom reward functions for verl, and for other trainers that use its interface.
 
-Select one with overrides such as these:
+verl calls `compute_score` unless `reward.custom_reward_function.name` names another function:
 
     reward.custom_reward_function.path=pkg://haloforge.rewards.verl
-    reward.custom_reward_function.name=pass_score
     +reward.custom_reward_function.reward_kwargs.settings.run_wall_s=10
 """
 
@@ -94,7 +93,11 @@ def pass_score(
     return Score(score=float(judged.solved), acc=float(judged.verdict.outcome is Outcome.PASSED))
 
 
-def compute_score(
+compute_score = pass_score
+"""The function that verl calls by default."""
+
+
+def graded_score(
     data_source: str,
     solution_str: str,
     ground_truth: Any,
@@ -126,8 +129,7 @@ def _judge_completion(
         verl_conventions["prelude"] = joined_preludes(PRELUDE, problem.prelude)
     [judged] = judge([completion], [problem.model_copy(update=verl_conventions)], settings)
     if judged.verdict.outcome is Outcome.PROBLEM_ERROR:
-        # A completion can cause a problem error, so this must not end the run. The completion gets
-        # 0, because verl cannot skip a sample.
+        # One broken problem must not end the run, and verl cannot skip a sample.
         warn_once(f"a completion gets 0, because {judged.verdict.diagnostics:.200}")
     else:
         reward_of(judged.verdict)  # This raises InfraError for an infrastructure error.

@@ -17,10 +17,11 @@ from ray.serve.schema import ApplicationStatus, ApplicationStatusOverview
 from haloforge.console.quiet import loggers_to_files
 from haloforge.errors import InfraError, InputError, ResourceError, first_line
 from haloforge.runtime.session import Session
-from haloforge.serve.app import API_KEY, api_key, build
+from haloforge.serve.access import api_key
+from haloforge.serve.app import build
 from haloforge.serve.catalogue import Catalogue
 from haloforge.serve.replica import RefusedError
-from haloforge.system.host_header import EVERYWHERE, LOCAL
+from haloforge.system.host_header import EVERYWHERE
 from haloforge.system.ray_internals import _get_global_client
 
 APPLICATION = "haloforge"
@@ -106,10 +107,6 @@ def _listen(session: Session) -> str:
             f"Ray Serve already listens at {actual.host}:{actual.port} on this cluster; use "
             f"--host {actual.host} --port {actual.port}, or run Ray's `serve shutdown`"
         )
-    if host not in LOCAL and api_key() is None:
-        session.report.say(
-            f"warning: anyone who reaches {host} can use the server; set {API_KEY} to require a key"
-        )
     # A wildcard address such as 0.0.0.0 is shown as one that a client can connect to.
     host = "127.0.0.1" if host in EVERYWHERE else host
     host = f"[{host}]" if ":" in host else host
@@ -152,7 +149,7 @@ def _check_policies(session: Session, catalogue: Catalogue) -> None:
     """Checks that the engines really apply the trained weights of the models that the user named.
 
     An engine must reproduce the log-probabilities that the trainer stored for a short text, the
-    model's `probe`. For a run's folder, only the latest adapter is checked here.
+    model's `probe`. For a run's folder, only its first model is checked here.
 
     Raises InfraError if a model's trained weights have no effect or the wrong effect in the engine.
     Other models are checked by each replica when a request first names them.

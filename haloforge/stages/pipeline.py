@@ -27,6 +27,7 @@ from haloforge.runtime.session import Session
 from haloforge.stages.control import Control
 from haloforge.stages.data_lengths import Work
 from haloforge.stages.lengths import choose_lengths
+from haloforge.stages.pipeline_data import with_pipeline_data
 from haloforge.stages.preflight import check_pipeline, may_resume
 from haloforge.stages.sft import check_lengths, read_inputs, sft
 from haloforge.store.clock import StageTimer
@@ -57,6 +58,7 @@ def pipeline(settings: Settings, fresh: bool = False) -> dict[str, Result]:
     output = run_folder(settings.output)
     # Lock the folder. With `fresh`, an old run in it is archived first.
     claim(output, (SECONDS,), fresh)
+    settings = with_pipeline_data(settings, output)
     if "://" in settings.output and not may_resume(output):
         # Only the local copy of the folder shows that this run is new.
         check_pipeline(settings, fresh=True)
@@ -107,7 +109,9 @@ class _Pipeline:
                 after_sft = self._clock.time("sft", lambda: sft(session, base, output / "sft"))
                 results["sft"] = self._benchmark("sft", after_sft)
             last = self._clock.time("raft", lambda: _run_raft(session, after_sft, output / "raft"))
-        best = best_policy(output / "raft", after_sft) if settings.raft.eval_prompts else last
+        # This is the model that the pipeline's folder stands for (model/run_model.py).
+        has_best = (output / "raft" / BEST_RECORD).is_file()
+        best = best_policy(output / "raft", after_sft) if has_best else last
         raft_result = self._benchmark("raft", best)
         if settings.control:
             results["control"] = self._benchmark("control", self._control(after_sft, rival=last))

@@ -129,7 +129,8 @@ def test_raft_resumes_with_a_refused_validation_file(refused, tmp_path):
 def test_every_stage_of_a_resumed_pipeline_reads_a_refused_file(
     section, name, refused, tmp_path, monkeypatch
 ):
-    settings = Settings(output="out", sft={"data": None}, **{section: {name: refused}})
+    named = {"raft": {"prompts": "starter"}, "benchmark": {"prompts": "starter/test"}}
+    settings = Settings(output="out", sft={"data": None}, **named | {section: {name: refused}})
     monkeypatch.setattr(pipeline, "Session", lambda _: nullcontext(MagicMock()))
     monkeypatch.setattr(pipeline._Pipeline, "run", lambda *_: read_problems(refused, "python"))
     with pytest.raises(InputError, match="may hold the tests"):

@@ -12,14 +12,15 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 import pytest
 
-from haloforge.benchmark.measure import _warn_of_training
+from haloforge.benchmark.measure import _left_out_as_trained
 from haloforge.config import load_settings
 from haloforge.console.progress import Report
 from haloforge.data.plan import plan
 from haloforge.data.prepare import prepare, preview
 from haloforge.data.sources import find_source
 from haloforge.errors import InputError
-from haloforge.model.names import check_model, model_in
+from haloforge.model.names import check_model
+from haloforge.model.run_model import model_in
 from haloforge.model.trained_on import record_questions
 from haloforge.schema import Problem, digest_of
 from haloforge.stages.preflight import check_pipeline
@@ -163,7 +164,8 @@ def test_a_map_adds_to_the_columns_that_are_known_by_name(file, tmp_path):
 @pytest.mark.parametrize("setting", ["benchmark.prompts", "raft.eval_prompts"])
 def test_a_pipeline_refuses_to_measure_on_its_sft_data(setting, file):
     answers = file({"prompt": f" {SUM}\n", "answer": "x"}, name="sft.jsonl")
-    flags = {"sft.data": answers, setting: file(LANGUAGES[1])}
+    flags = {"sft.data": answers, "raft.prompts": "starter", "benchmark.prompts": "starter/test"}
+    flags[setting] = file(LANGUAGES[1])
     with pytest.raises(InputError, match=f"is in sft.data and in {setting} "):
         check_pipeline(load_settings(None, flags))
 
@@ -174,7 +176,8 @@ def test_a_benchmark_warns_about_what_an_earlier_stage_trained_on(file, tmp_path
         folder.mkdir()
         record_questions(folder, [question_digest([{"role": "user", "content": question}])], parent)
     problems = read_problems(file(LANGUAGES[1], {"prompt": "New."}))
-    _warn_of_training(FakeSession(), SimpleNamespace(folder=raft), problems, "b")
+    measured = SimpleNamespace(problems=problems, suite=None)
+    assert not _left_out_as_trained(FakeSession(), SimpleNamespace(folder=raft), measured, "b")
     assert "was trained on 1 of these 2 problems" in capsys.readouterr().err
 
 
