@@ -53,10 +53,15 @@ def described(config):
     }
 
 
-def memory_share(folder, gpu_gb):
-    """The share of a GPU of this size that vLLM takes for short cycles of a 7B model."""
+def short_cycles_of_7b(gpu_gb):
+    """A configuration file, and the settings for short cycles on a GPU of this size."""
     [path] = (each for each in CONFIGS if each.stem == "qwen-7b-1gpu")
     given = "rollout.kv_cache_gb=null", "raft.problems_per_cycle=16", f"plan.gpu_memory_gb={gpu_gb}"
+    return path, given
+
+
+def memory_share(folder, gpu_gb):
+    path, given = short_cycles_of_7b(gpu_gb)
     return configured(path, folder, *given).cache_config.gpu_memory_utilization
 
 

@@ -12,7 +12,7 @@ from haloforge.config import load_settings
 from haloforge.doctor.finding import Status
 from haloforge.doctor.gpu_imports import check_imports
 from haloforge.plan.fit import plan
-from tests.gpu_pins.rehearse import CONFIGS
+from tests.gpu_pins.rehearse import CONFIGS, short_cycles_of_7b
 
 
 def test_everything_that_a_gpu_run_imports_is_there():
@@ -58,8 +58,9 @@ def test_vllm_accepts_the_engines_of_each_configuration(rehearsed, path):
 
 
 def test_an_engine_takes_its_usual_share_in_turns_and_less_if_it_stays(rehearsed):
-    in_turns, staying = rehearsed["memory_shares"]
-    assert in_turns == 0.92 and 0.25 < staying < 0.7
+    path, given = short_cycles_of_7b(140)
+    trainer_share = plan(load_settings(path, {}, given)).placement.trainer_share
+    assert trainer_share and rehearsed["memory_shares"] == [0.92, 0.92 - trainer_share]
 
 
 def test_torch_accepts_the_call_of_varlen_attn(rehearsed):
