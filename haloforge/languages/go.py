@@ -9,15 +9,9 @@ import re
 from functools import partial
 
 from haloforge.errors import ProblemFaultError, unrunnable
-from haloforge.languages.language import (
-    LITERALS,
-    QUOTES,
-    Compiler,
-    Language,
-    build_and_print,
-    lexer,
-    strings_and_comments,
-)
+from haloforge.languages import go_imports
+from haloforge.languages.go_imports import Import
+from haloforge.languages.language import LITERALS, Compiler, Language, build_and_print, lexer
 
 # Go builds without modules or downloaded toolchains, and keeps its cache in the current folder. The
 # last two variables keep it from starting a thread for each core, and its telemetry process.
@@ -30,23 +24,23 @@ _ENVIRONMENT = (
 _MAIN = """
 func main() {
     all := func(_, _ string) (bool, error) { return true, nil }
-    end := func(*testing.T) { fmt.Println("%(number)s") }
-    testing.Main(all, []testing.InternalTest{%(tests)s, {"end", end}}, nil, nil)
+    end := func(*haloforgeTesting.T) { haloforgeFmt.Println("%(number)s") }
+    haloforgeTesting.Main(all, []haloforgeTesting.InternalTest{%(tests)s, {"end", end}}, nil, nil)
 }
 
 func haloforgeExit(exit func(int)) func(int) {
-    fmt.Println("%(number)s")
+    haloforgeFmt.Println("%(number)s")
     return exit
 }
 """
+# These have aliases, so that they neither clash with the solution's names nor hide its mistakes.
+_MAIN_IMPORTS = (Import("fmt", "haloforgeFmt"), Import("testing", "haloforgeTesting"))
 _PACKAGES = """
     bufio bytes errors fmt math math/big math/bits os reflect regexp sort strconv strings testing
     time unicode unicode/utf8 container/heap container/list
 """
-# A program that uses one of these standard packages gets its import added automatically.
 COMMON_PACKAGES = _PACKAGES.split()
-# Matches `import "fmt"`, or a list of imports in parentheses.
-_IMPORT = re.compile(r"^import\s+(?:\([^)]*\)|[^\n]*)", re.M)
+"""The standard packages that are compiled in advance for a project's solutions."""
 _TEST_FUNCTION = re.compile(r"^func (Test\w*)\(", re.M)
 # Only `go test` can run a TestMain, an example or a fuzz test. A function with such a name that
 # takes `t *testing.T` does not match.
@@ -60,11 +54,10 @@ def _with_tests(code: str, tests: str, number: str, official: bool = False) -> s
     A solution could exit with status 0 before the tests finish, so the judge accepts a program only
     if it prints the secret `number`.
 
-    With `official`, the program keeps the solution's imports, as in MultiPL-E's harness. Otherwise
-    it imports the packages that it uses.
+    With `official`, the solution and the tests share their imports, as in MultiPL-E's harness.
+    Otherwise the solution must import what it uses.
     """
-    # Remove the solution's `main`, because the tests get their own.
-    code, tests = GO.apart(code, tests)
+    code, tests = GO.apart(code if official else with_main_renamed(code), tests)
     masked = GO.masked(tests)
     unsupported = _NEEDS_GO_TEST.search(masked)
     if unsupported:
@@ -82,33 +75,44 @@ def _with_tests(code: str, tests: str, number: str, official: bool = False) -> s
     # If the tests have their own `main`, it is renamed and run as one more test.
     renamed = GO.replaced(tests, r"\bfunc\s+main\b", "func haloforgeMain")
     if renamed != tests:
-        test_entries.append('{"main", func(*testing.T) { haloforgeMain() }}')
+        test_entries.append('{"main", func(*haloforgeTesting.T) { haloforgeMain() }}')
     ending = _MAIN % {"number": number, "tests": ", ".join(test_entries)}
-    return with_needed_imports(f"{code}\n{renamed}\n{ending}", official)
+    body = go_imports.without_imports(renamed)
+    imports, uses = _shared_imports(code, renamed) if official else _imports_of_tests(code, renamed)
+    program = f"{code}\n{body}\n{ending}{uses}"
+    return go_imports.as_main_package(program, [*imports, *_MAIN_IMPORTS])
 
 
-def with_needed_imports(program: str, official: bool = False) -> str:
-    """Returns `program` as the package `main`, with imports for the packages that it uses. With
-    `official`, it keeps its existing imports instead, and gains only `fmt` and `testing`. Line
-    numbers do not change."""
-    program = re.sub(r"(?m)^package \w+[^\n]*", "", program)
-    imported = "\n".join(_IMPORT.findall(program))
-    # Replace each import by its line breaks, to keep the line numbers.
-    program = _IMPORT.sub(lambda match: "\n" * match[0].count("\n"), program)
-    imported_packages = re.findall(r'"([\w/.]+)"', imported)
-    if official:
-        used = [*dict.fromkeys([*imported_packages, "fmt", "testing"])]
-    else:  # Go rejects unused imports, such as those that only the removed `main` needed.
-        packages = dict.fromkeys([*imported_packages, *COMMON_PACKAGES])
-        masked = GO.masked(program)
-        used = [path for path in packages if _uses_package(masked, path)]
-    return "package main; " + "".join(f'import "{path}"; ' for path in used) + program
+def with_main_renamed(code: str) -> str:
+    """Returns `code` with another name for its `main`, which is then compiled but does not run."""
+    return GO.replaced(code, r"\bfunc\s+main(?=\s*\()", "func haloforgeOwnMain")
 
 
-def _uses_package(code: str, path: str) -> bool:
-    """Returns whether `code` refers to a package, as `big.Int` refers to `math/big`."""
-    name = path.rpartition("/")[2]
-    return re.search(rf"(?<![\w.]){name}\.", code) is not None
+def _shared_imports(code: str, tests: str) -> tuple[list[Import], str]:
+    """Returns the imports that the tests add in MultiPL-E's harness, and declarations that use
+    them."""
+    own = go_imports.imports_of(code)
+    usual = [Import("fmt"), Import("testing")]
+    added = [each for each in (*go_imports.imports_of(tests), *usual) if each not in own]
+    return added, go_imports.uses_of(usual)
+
+
+def _imports_of_tests(code: str, tests: str) -> tuple[list[Import], str]:
+    """Returns the imports that the tests add to the solution's, and declarations that use them.
+
+    Both are in one file, where the tests' imports could hide the solution's mistakes. So a package
+    that the solution forgot is not imported, and one that it does not use is imported twice.
+    """
+    own = {each.name for each in go_imports.imports_of(code)}
+    forgotten = go_imports.undefined_qualifiers(code)
+    written = [
+        each
+        for each in go_imports.imports_of(tests)
+        if not (each.name in own and go_imports.refers_to(code, each))
+    ]
+    implied = go_imports.standard_imports(f"{code}\n{tests}")
+    imports = [each for each in (*written, *implied) if each.name not in forgotten]
+    return imports, go_imports.uses_of(imports)
 
 
 GO = Language(
@@ -149,20 +153,21 @@ GO = Language(
     line_ends=True,  # A newline can end a statement.
     # `hidden` matches the strings and comments to blank out. `tokens` finds literals and white
     # space, so that programs can be compared regardless of their formatting.
-    hidden=strings_and_comments(r"`[^`]*+`?", QUOTES),
+    hidden=go_imports.HIDDEN,
     tokens=lexer(rf"`[^`]*`|{LITERALS}"),
     # This captures the name of a top-level function, method, type, variable or constant.
     defines=re.compile(r"^(?:func\s+(?:\([^)\n]*\)\s*)?|type\s+|var\s+|const\s+)(\w+)", re.M),
     # This matches the lines that must be at the top of a file: the package clause and imports.
-    heads=re.compile(r"^(?:package\s+\w+[^\n]*|import\s+(?:\([^)]*\)|[^\n]*))\n?", re.M),
+    heads=re.compile(
+        r"^(?:package\s+\w+[^\n]*|import\s+(?:\((?://[^\n]*|[^)])*+\)|[^\n]*))\n?", re.M
+    ),
     main=re.compile(r"^func\s+main\s*\([^{;]*\{", re.M),
     with_tests=_with_tests,
     # This variant joins a solution and its tests as MultiPL-E's own harness does.
     with_tests_official=partial(_with_tests, official=True),
     # This text describes the tests in prompts that ask a model to write them.
     test_form="holds functions `func TestX(t *testing.T)`, where the solution begins with "
-    '`package main` and imports "fmt" and "testing"',
-    # This is an empty solution, with only the imports that appended tests need.
-    empty='package main\n\nimport (\n\t"fmt"\n\t"testing"\n)\n\nvar nothing int\n',
+    "`package main` and imports only what it uses",
+    empty="package main\n\nvar nothing int\n",  # This solution implements nothing.
     multipl_e=("go", "go_test.go"),  # These are the names of Go in MultiPL-E's data.
 )

@@ -63,6 +63,7 @@ _PACKAGE_OR_IMPORT = re.compile(
 _METHOD = re.compile(r"(?<![\w.])(\w+)\s*\(")
 # Matches the head of a method, such as `add(int a) throws Error {`, and captures its name.
 _METHOD_DEFINITION = re.compile(r"\b(\w+)\s*\([^;{}()]*\)[^;{}()]*\{")
+_USUAL_IMPORTS = "import java.util.*; import java.util.stream.*; "
 _NEW_MAIN = """
 public static void main(String[] arguments) throws Throwable {
     haloforgeMain(arguments);
@@ -84,8 +85,8 @@ class HaloforgeEnd {
 TUPLES = ("Unit", "Pair", "Triplet", "Quartet", "Quintet", "Sextet", "Septet", "Octet")
 _TUPLE_CLASS = """
 @SuppressWarnings({{"serial", "unchecked"}})
-class {name}<{types}> extends ArrayList<Object> {{
-    public {name}({parameters}) {{ super(Arrays.asList(new Object[] {{{values}}})); }}
+class {name}<{types}> extends java.util.ArrayList<Object> {{
+    public {name}({parameters}) {{ super(java.util.Arrays.asList(new Object[] {{{values}}})); }}
     public static <{types}> {name}<{types}> with({parameters}) {{ return new {name}<>({values}); }}
     {getters}
 }}
@@ -119,18 +120,18 @@ def _with_tests(code: str, tests: str, number: str) -> str:
         program = "\n".join(JAVA.apart(_left_open(code, tests), tests))
     program, num_tuple_imports = re.subn(r"^import org\.javatuples\.\*;\n", "", program, flags=re.M)
     needs_tuples = num_tuple_imports or re.search(rf"\b(?:{'|'.join(TUPLES)})\b", tests)
-    return with_library(f"{program}\n{_END_CLASS % number}", bool(needs_tuples))
+    return with_library(f"{_USUAL_IMPORTS}{program}\n{_END_CLASS % number}", bool(needs_tuples))
 
 
 def with_library(program: str, with_tuples: bool) -> str:
-    """Returns `program` as one valid source file, with the usual imports. With `with_tuples`, the
-    tuple classes that the program uses are added, unless it defines a tuple class itself."""
+    """Returns `program` as one valid source file. With `with_tuples`, the tuple classes that the
+    program uses are added, unless it defines a tuple class itself."""
     defines_tuples = any(match["name"] in TUPLES for match, _ in JAVA.blocks(program, _CLASS))
     if with_tuples and not defines_tuples:
         for size, name in enumerate(TUPLES, 1):
             if re.search(rf"\b{name}\b", program):
                 program += _tuple_class(name, size)
-    return _one_file(f"import java.util.*; import java.util.stream.*; {program}")
+    return _one_file(program)
 
 
 def _as_separate_classes(code: str, tests: str, taken: set[str]) -> str:

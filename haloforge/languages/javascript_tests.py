@@ -150,7 +150,7 @@ def with_tests(code: str, tests: str, number: str, tokens: re.Pattern[str]) -> s
     `number` is the judge's secret number, and `tokens` matches JavaScript's strings and comments.
     Raises ProblemFaultError for tests that need Jest or Mocha.
     """
-    code = _imports_as_require(re.sub(r"^export\s+(?:default\s+)?", "", code, flags=re.M))
+    code = imports_as_require(re.sub(r"^export\s+(?:default\s+)?", "", code, flags=re.M))
     watcher, watched_tests = watched(tests, number, tokens)
     return f"{code}\n;{watcher}{watched_tests}"
 
@@ -158,7 +158,7 @@ def with_tests(code: str, tests: str, number: str, tokens: re.Pattern[str]) -> s
 def watched(tests: str, number: str, tokens: re.Pattern[str]) -> tuple[str, str]:
     """Returns the code that defines the watcher, and the tests rewritten as one statement that
     reports to the watcher."""
-    tests = _imports_as_require(tests)
+    tests = imports_as_require(tests)
     # Blank out strings and comments, so that patterns find only code and positions stay the same.
     masked = tokens.sub(lambda match: re.sub(r"[^\n]", " ", match[0]), tests)
     _refuse_jest_and_mocha(tests, masked)
@@ -195,7 +195,7 @@ def _with_insertions(tests: str, insertions: list[Insertion]) -> str:
     return "".join([*parts, tests[copied_up_to:]])
 
 
-def _imports_as_require(source: str) -> str:
+def imports_as_require(source: str) -> str:
     """Returns `source` with each `import` rewritten as `require`, because one file cannot use
     both."""
 

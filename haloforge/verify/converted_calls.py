@@ -1,5 +1,7 @@
-"""Adjusts a problem whose Python tests were generated from a data set's list of calls, just before
-a program is judged. `tasks/forms/python_calls.py` generates such tests.
+"""Adjusts a problem to the program that is about to be judged.
+
+This concerns Python tests that were generated from a data set's list of calls, which
+`tasks/forms/python_calls.py` does, and the imports of Go programs with appended tests.
 
 The stored problem stays as it is, because a run resumes only if its problems are unchanged.
 """
@@ -8,6 +10,8 @@ import re
 
 from haloforge.schema import Problem
 from haloforge.verify.extraction.statements import names_of
+from haloforge.verify.judges.given_code import go_prelude
+from haloforge.verify.kinds import JUDGES
 
 _START_OF_TESTS = "import json\ncases = json.loads("
 COMPARE_NUMBERS = """\
@@ -28,14 +32,22 @@ COMPARE_NUMBERS_IN_FORMAT_5 = """\
 wrong result can pass."""
 
 
+def has_generated_tests(problem: Problem) -> bool:
+    """Returns whether the problem's Python tests were generated from a list of calls."""
+    return (problem.test_code or "").startswith(_START_OF_TESTS)
+
+
 def adjusted_for(problem: Problem, code: str) -> Problem:
     """Returns `problem` as it is to judge the program `code`. The tests call a function or a
     method, whichever the program defines. Tests that release 0.5.0 generated get today's comparison
-    of numbers. Problems with other tests are returned unchanged."""
-    test_code = problem.test_code or ""
-    if not (problem.entry_point and test_code.startswith(_START_OF_TESTS)):
+    of numbers. A Go program gets the imports for which the model had no place."""
+    # A benchmark with its own extraction follows its official harness, which supplies nothing.
+    if problem.language == "go" and JUDGES[problem.judge].appends_tests and not problem.extraction:
+        prelude = f"{problem.prelude or ''}\n{go_prelude(code, problem)}".strip()
+        return problem.model_copy(update={"prelude": prelude or None})
+    if not (problem.entry_point and has_generated_tests(problem)):
         return problem
-    test_code = test_code.replace(COMPARE_NUMBERS_IN_FORMAT_5, COMPARE_NUMBERS)
+    test_code = (problem.test_code or "").replace(COMPARE_NUMBERS_IN_FORMAT_5, COMPARE_NUMBERS)
     entry_point = matching_entry_point(problem.entry_point, code)
     return problem.model_copy(update={"test_code": test_code, "entry_point": entry_point})
 

@@ -15,6 +15,8 @@ def calls_problem(signature, pairs, language, **fields):
     parsed = parse_signature(signature)
     stored = (Call.of(arguments, result, parsed).stored() for arguments, result in pairs)
     tests = [{"stdin": arguments, "stdout": result} for arguments, result in stored]
+    starter = {language: HARNESSES[language].starter_code(parsed)} if language else {}
+    fields.setdefault("starter_code", starter)
     return Problem(
         problem_id="p",
         prompt="?",
@@ -80,7 +82,7 @@ def _optional(value, type_, language):
             "csharp": f"({name}) null",
             "lua": "nil",
         }
-        return forms.get(language, "undefined")
+        return forms.get(language, "null" if language == "javascript" else "undefined")
     inner = literal(value, type_.parts[0], language)
     forms = {
         "rust": f"Some({inner})",
@@ -105,7 +107,7 @@ def _scalar(value, kind, language):
     if kind == "bool":
         return text
     if language in ("cpp", "java", "csharp"):
-        return f"({text}L)" if kind == "int" else f"((float) ({text}))"
+        return f"({text}L)" if kind == "int" else f"((double) ({text}))"
     return f"({text})"
 
 
@@ -143,7 +145,7 @@ class Look {
     var map = value as System.Collections.IDictionary;
     if (map != null) value = map.Keys.Cast<object>().Select(key => new[] {key, map[key]});
     var items = value as System.Collections.IEnumerable;
-    if (value is float) return ((float) value).ToString("R");
+    if (value is double) return ((double) value).ToString("R");
     if (items == null) return "" + value;
     return "[" + string.Join(",", items.Cast<object>().Select(Text)) + "]";
   }

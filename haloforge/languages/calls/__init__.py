@@ -2,7 +2,8 @@
 the same tests work in every supported language.
 
 Read `harness.py` first. `signature.py` defines the types, `values.py` checks and compares values,
-and `wire.py` encodes the values that go to and from a program. Each other file has the harness for
+and `wire.py` encodes the values that go to and from a program. `declarations.py` finds a function's
+head in code, and `starters.py` checks it against the signature. Each other file has the harness for
 one language. A harness generates the program that calls a solution on each test's arguments.
 """
 

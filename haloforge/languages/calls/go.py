@@ -6,21 +6,23 @@ printed value starts with a one-byte tag for its type and a word with its value 
 results are compared outside the program. The prefix `haloforge` avoids the solution's names.
 """
 
+import re
 from typing import ClassVar
 
-from haloforge.languages.calls.harness import Harness
-from haloforge.languages.calls.signature import Signature
-from haloforge.languages.go import GO, with_needed_imports
+from haloforge.languages.calls.harness import Harness, Solution
+from haloforge.languages.calls.signature import INT, STR
+from haloforge.languages.go import GO, with_main_renamed
+from haloforge.languages.go_imports import Import, as_main_package, supplied_imports
 
-# This is the template of the test driver. `$declarations` reads the arguments into variables, which
-# `$arguments` lists. The driver uses the built-ins `len` and `append`. A solution could redefine
-# them, but that would break the solution's code too.
+# This is the template of the test driver. `$declarations` reads the arguments into variables.
+# `haloforgeCall` converts them to the function's types, and makes one value of its results: it
+# checks a final error, reads `(T, bool)` as an optional value, and other results as a tuple.
 _MAIN = """
 func main() {
     haloforgeInput, _ = os.ReadFile("$file")
     for haloforgeCalls := haloforgeInt(); haloforgeCalls > 0; haloforgeCalls-- {
         $declarations
-        haloforgeResult := reflect.ValueOf($function($arguments))
+        haloforgeResult := $call
         os.Stdout.Write(haloforgePut([]byte("$marker"), haloforgeResult))
     }
 }
@@ -58,6 +60,70 @@ func haloforgeOptional[T any](read func() T) *T {
     return &value
 }
 
+func haloforgeFit(value reflect.Value, to reflect.Type) reflect.Value {
+    if value.Kind() == reflect.Interface { value = value.Elem() }
+    from, kind := value.Kind(), to.Kind()
+    isSequence := kind == reflect.Slice || kind == reflect.Array
+    fitted := reflect.New(to).Elem()
+    switch {
+    case from == reflect.Pointer && value.IsNil():
+    case value.Type() == to || kind == reflect.Interface && from != reflect.Pointer:
+        return value
+    case from == reflect.Pointer:
+        return haloforgeFit(value.Elem(), to)
+    case kind == reflect.Pointer:
+        fitted.Set(reflect.New(to.Elem()))
+        fitted.Elem().Set(haloforgeFit(value, to.Elem()))
+    case from == reflect.Slice && isSequence:
+        if kind == reflect.Slice { fitted.Set(reflect.MakeSlice(to, value.Len(), value.Len())) }
+        for index := 0; index < value.Len(); index++ {
+            fitted.Index(index).Set(haloforgeFit(value.Index(index), to.Elem()))
+        }
+    case from == reflect.Map && kind == reflect.Map:
+        fitted.Set(reflect.MakeMap(to))
+        for _, key := range value.MapKeys() {
+            item := haloforgeFit(value.MapIndex(key), to.Elem())
+            fitted.SetMapIndex(haloforgeFit(key, to.Key()), item)
+        }
+    case from == reflect.String && (kind == reflect.Uint8 || kind == reflect.Int32):
+        return reflect.ValueOf([]rune(value.String())[0]).Convert(to)
+    default:
+        return value.Convert(to)
+    }
+    return fitted
+}
+
+var haloforgeHasCharacters bool
+
+func haloforgeCall(function any, expected string, arguments ...any) reflect.Value {
+    haloforgeHasCharacters = expected == "text"
+    target := reflect.ValueOf(function)
+    values := make([]reflect.Value, len(arguments))
+    for index, argument := range arguments {
+        values[index] = haloforgeFit(reflect.ValueOf(argument), target.Type().In(index))
+    }
+    call := target.Call
+    if target.Type().IsVariadic() && target.Type().NumIn() == len(values) {
+        call = target.CallSlice
+    }
+    results := call(values)
+    last := len(results) - 1
+    if last > 0 && results[last].Type().String() == "error" {
+        if failure := results[last].Interface(); failure != nil {
+            if expected == "optional" { return reflect.Value{} }
+            panic(failure)
+        }
+        results = results[:last]
+    } else if last == 1 && expected == "optional" && results[1].Kind() == reflect.Bool {
+        if !results[1].Bool() { return reflect.Value{} }
+        results = results[:1]
+    }
+    if len(results) == 1 { return results[0] }
+    members := []any{}
+    for _, result := range results { members = append(members, result.Interface()) }
+    return reflect.ValueOf(members)
+}
+
 func haloforgeHead(output []byte, tag byte, word int) []byte {
     output = append(output, tag)
     for shift := 56; shift >= 0; shift -= 8 { output = append(output, byte(word>>shift)) }
@@ -74,6 +140,10 @@ func haloforgePut(output []byte, value reflect.Value) []byte {
         return haloforgeHead(output, 'b', 1)
     case kind == reflect.Bool:
         return haloforgeHead(output, 'b', 0)
+    case haloforgeHasCharacters && (kind == reflect.Uint8 || kind == reflect.Int32):
+        return haloforgePut(output, value.Convert(reflect.TypeOf("")))
+    case value.CanUint() && int(value.Uint()) >= 0:
+        return haloforgeHead(output, 'i', int(value.Uint()))
     case value.CanInt():
         return haloforgeHead(output, 'i', int(value.Int()))
     case value.CanFloat():
@@ -97,6 +167,10 @@ func haloforgePut(output []byte, value reflect.Value) []byte {
     return append(haloforgeHead(output, '?', len(name)), name...)
 }
 """
+# The driver's imports get these aliases, so that they neither clash with the solution's names nor
+# hide a missing or unused import.
+_IMPORTS = [Import(path, f"haloforge_{path}") for path in ("math", "os", "reflect")]
+_QUALIFIER = re.compile(r"\b(?=(?:math|os|reflect)\.[A-Z])")
 
 
 class GoHarness(Harness):
@@ -133,6 +207,7 @@ class GoHarness(Harness):
     main = _MAIN
     # This statement stores one argument of a test in a variable.
     declaration = "{name} := {value};"
+    declares = r"\bfunc\s+(?:\([^()]{1,100}\)\s*)?NAME\s*(?:\[[^()]{1,200}\]\s*)?\("
     # A function or a parameter with one of these names gets an underscore appended.
     reserved = (
         "any append bool break byte case chan const continue default defer else fallthrough false "
@@ -141,8 +216,26 @@ class GoHarness(Harness):
         "var"
     )
 
-    def join(self, code: str, main: str, name: str, signature: Signature) -> str:
+    def call(self, solution: Solution, variables: list[str]) -> str:
+        function = solution.name
+        head = solution.declaration
+        receiver = re.search(r"(\w+)\s*\)\Z", head.before) if head else None
+        if receiver:
+            function = f"new({receiver[1]}).{function}"
+        elif head and head.generics:  # Only a call lets the compiler infer the type arguments.
+            call = super().call(solution, variables)
+            return f"reflect.ValueOf({call})"
+        result = solution.signature.result
+        types = {*result.walk()}
+        # A `byte` or a `rune` is a character if the result has strings, and no integers.
+        expected = "text" if STR in types and INT not in types else ""
+        if result.kind == "optional":
+            expected = "optional"
+        return f'haloforgeCall({function}, "{expected}", {", ".join(variables)})'
+
+    def join(self, solution: Solution, main: str) -> str:
         """Returns the solution and the test driver `main` as one source file."""
-        # Imports are added here, because a solution that continues the starter code has no place to
-        # put them.
-        return with_needed_imports(super().join(code, main, name, signature))
+        imports, uses = supplied_imports(solution.code, *solution.given)
+        main = _QUALIFIER.sub("haloforge_", main)
+        program = f"{with_main_renamed(solution.code)}\n{main}{uses}"
+        return as_main_package(program, [*imports, *_IMPORTS])

@@ -7,17 +7,26 @@ the templates of this file.
 """
 
 import re
-from typing import ClassVar
+from collections.abc import Iterable
+from typing import Any, ClassVar
 
-from haloforge.languages.calls.harness import Harness, snake_case
-from haloforge.languages.calls.signature import Signature
+from haloforge.languages.calls.harness import Harness, Solution, snake_case
+from haloforge.languages.calls.values import Call
+from haloforge.languages.language import QUOTES
 from haloforge.languages.lua import LUA
 
 # This is the template of the driver. `$declarations` read the arguments of one call, and `put`
 # encodes its result. The solution's function is passed in as an argument, so that the driver's
-# local names cannot shadow it.
+# local names cannot shadow it. `one` makes a table of several results if SEVERAL holds, so that
+# `return a, b` is a tuple.
 _MAIN = """
 ;(function(call)
+  local _ENV = _G
+  local function one(...)
+    local count, first = select("#", ...), ...
+    if count > 1 and SEVERAL then return {...} end
+    return first
+  end
   local input, position = io.open("$file", "rb"):read("a"), 1
   local function read(format)
     local value
@@ -53,12 +62,17 @@ _MAIN = """
 
   for _ = 1, read(">i8") do
     $declarations
-    io.stdout:write("$marker" .. put((call($arguments)))):flush()
+    io.stdout:write("$marker" .. put(one(call(ARGUMENTS)))):flush()
   end
-end)($function)
+end)($call)
 """
-# Matches an unindented `return` on the last line of a file, such as `return M`.
-_FINAL_RETURN = re.compile(r"^return\b[^\n]*\s*\Z", re.M)
+# Matches a comment, a string, or a keyword that opens a block, closes one or returns.
+_TOKEN = re.compile(
+    r"(?:--)?\[(=*)\[.*?(?:\]\1\]|\Z)|--[^\n]*"
+    rf"|{QUOTES}|\b(?:function|do|if|repeat|end|until|return)\b",
+    re.S,
+)
+_NESTING = {"function": 1, "do": 1, "if": 1, "repeat": 1, "end": -1, "until": -1}
 
 
 class LuaHarness(Harness):
@@ -80,6 +94,10 @@ class LuaHarness(Harness):
     head = "local function {name}({parameters})"
     main = _MAIN
     declaration = "local {name} = {value};"
+    declares = (
+        r"(?:\bfunction\s+(?:[\w.]{1,100}[.:])?|(?=\w+\s*=\s*function\b))"
+        r"NAME\s*(?:=\s*function\s*)?\("
+    )
     # These words cannot name the function or a parameter, and get an underscore appended.
     reserved = (
         "and break do else elseif end false for function goto if in io ipairs local math nil not "
@@ -88,6 +106,55 @@ class LuaHarness(Harness):
     function_case = staticmethod(snake_case)
     variable_case = staticmethod(snake_case)
 
-    def join(self, code: str, main: str, name: str, signature: Signature) -> str:
-        # A module's final `return` is removed, because Lua allows no code after it.
-        return f"{_FINAL_RETURN.sub('', code)}\n{main}"
+    def lost_value(self, calls: Iterable[Call]) -> str:
+        values = [value for call in calls for value in (*call.arguments, call.expected)]
+        is_lost = any(map(_holds_none, values))
+        return "a list or a dictionary holds None, which a table of Lua cannot" if is_lost else ""
+
+    def call(self, solution: Solution, variables: list[str]) -> str:
+        """Returns the function, which may be a member of a table or of the returned module."""
+        name = solution.name
+        head = solution.declaration
+        if head and (owner := re.search(r"[\w.]+[.:]\Z", head.before)):
+            return f"function(...) return {owner[0]}{name}(...) end"
+        if head and head.scopes and (table := re.search(r"([\w.]+)\s*=\Z", head.scopes[0])):
+            return f"{table[1]}.{name}"
+        module = "haloforge_module"
+        return f'{name} or _G.type({module}) == "table" and {module}.{name} or {module}'
+
+    def join(self, solution: Solution, main: str) -> str:
+        signature = solution.signature
+        result = (
+            signature.result.parts[0] if signature.result.kind == "optional" else signature.result
+        )
+        several = "false"
+        if result.kind == "tuple":
+            several = f"count == {len(result.parts)}"
+        elif result.is_python_tuple:
+            several = 'type(first) ~= "table"'
+        variables = ", ".join(f"haloforge{n}" for n in range(len(signature.parameters)))
+        main = main.replace("SEVERAL", several).replace("ARGUMENTS", variables)
+        code = _without_final_return(re.sub(r"\A#!", "--", solution.code))
+        # The code gets a name in `...` and no `arg`, so that it acts as a module, not as a script.
+        return f'(function(...) local arg; {code}\n{main}end)("solution")\n'
+
+
+def _holds_none(value: Any) -> bool:
+    """Returns whether there is a list or a dictionary with None in `value`. A tuple may hold None,
+    because its length is known."""
+    if not isinstance(value, list | tuple | dict):
+        return False
+    items = value.values() if isinstance(value, dict) else value
+    return (None in items and not isinstance(value, tuple)) or any(map(_holds_none, items))
+
+
+def _without_final_return(code: str) -> str:
+    """Stores what a module returns in a variable, because Lua allows no code after a `return`."""
+    depth = 0
+    for token in _TOKEN.finditer(code):
+        depth += _NESTING.get(token[0], 0)
+        if token[0] == "return" and depth == 0:
+            rest = code[token.end() :]
+            has_value = LUA.masked(rest).replace(";", "").strip()
+            return f"{code[: token.start()]};local haloforge_module {'=' * bool(has_value)}{rest}"
+    return code

@@ -8,8 +8,9 @@ the program, so it never sees the expected values.
 import re
 from typing import ClassVar
 
-from haloforge.languages.calls.harness import Harness
-from haloforge.languages.calls.signature import Signature, Type
+from haloforge.languages.calls.declarations import Declaration
+from haloforge.languages.calls.harness import Harness, Solution
+from haloforge.languages.calls.signature import Type
 from haloforge.languages.python import PYTHON
 
 # This is the template of the test driver. Its input holds the number of calls and then their
@@ -29,6 +30,8 @@ def head(tag, word):
     return struct.pack(">cq", tag, word)
 
 def put(value):
+    if type(value).__module__ == "numpy":
+        value = value.tolist()
     if value is None or isinstance(value, bool):
         return head(b"n" if value is None else b"b", bool(value))
     if isinstance(value, int) and -2**63 <= value < 2**63:
@@ -47,11 +50,11 @@ file = open("$file", "rb")
 output = open(1, "wb", closefd=False)
 for _ in range(read(">q")):
     $declarations
-    output.write(b"$marker" + put(call($arguments)))
+    output.write(b"$marker" + put($call))
     output.flush()
 """
 # A solution's `__name__ == "__main__"` is replaced by False, so that its script code does not run.
-_IS_SCRIPT = re.compile(r"""__name__\s*==\s*["']__main__["']""")
+_IS_SCRIPT = re.compile(r"""__name__\s*==\s*["']__main__["']|["']__main__["']\s*==\s*__name__""")
 
 
 def _unchanged(name: str) -> str:
@@ -79,6 +82,7 @@ class PythonHarness(Harness):
     head = "def {name}({parameters}) -> {result}:"
     main = _MAIN
     declaration = "{name} = {value};"
+    declares = r"\bdef\s+NAME\s*\("
     # Problems state their signatures in Python, so no name needs escaping or a change of case.
     reserved = ""
     function_case = staticmethod(_unchanged)
@@ -92,9 +96,37 @@ class PythonHarness(Harness):
         # A `tuple[T, ...]` is sent as a list, so it must be converted back.
         return f"tuple({template})" if type_.is_python_tuple else template
 
-    def join(self, code: str, main: str, name: str, signature: Signature) -> str:
-        """Returns the solution `code`, followed by the driver `main` for its function `name`."""
+    def parameters_of(self, declaration: Declaration) -> list[str]:
+        skipped = re.compile(r"(?:self|cls)\b|[/*]\Z")
+        return [each for each in declaration.parameters if not skipped.match(each)]
+
+    def tolerance_for(self, solution: Solution) -> float:
+        return self.tolerance  # Python's `float` has 64 bits.
+
+    def call(self, solution: Solution, variables: list[str]) -> str:
+        return f"function()({', '.join(variables)})"
+
+    def join(self, solution: Solution, main: str) -> str:
+        """Returns the solution, followed by the driver `main`."""
+        code = _IS_SCRIPT.sub("False", solution.code)
+        function = _function(PYTHON.masked(code), solution.name)
         # The test driver runs in a separate namespace, because solutions often redefine built-in
         # names.
-        code = _IS_SCRIPT.sub("False", code)
-        return f"{code}\n__import__('builtins').exec({main!r}, {{'call': {name}}})\n"
+        names = f"{{'function': lambda: {function}}}"
+        return f"{code}\n__import__('builtins').exec({main!r}, {names})\n"
+
+
+def _function(masked: str, name: str) -> str:
+    """Returns the expression for the function `name`. If only a class defines it, that is a method
+    of a new object."""
+    owner = ""
+    method = ""
+    for line in masked.split("\n"):
+        if re.match(rf"(?:def\s+{name}\b|{name}\s*=)", line):
+            return name
+        if re.match(r"\w", line):
+            found = re.match(r"class\s+(\w+)", line)
+            owner = found[1] if found else ""
+        elif owner and re.match(rf"\s+def\s+{name}\b", line):
+            method = f"{owner}().{name}"
+    return method or name

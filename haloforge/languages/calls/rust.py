@@ -6,9 +6,11 @@ word. It prints each result after a marker: the trait `Put` writes a one-byte ty
 expected values outside the sandbox.
 """
 
+import re
 from typing import ClassVar
 
-from haloforge.languages.calls.harness import Harness, snake_case
+from haloforge.languages.calls.declarations import Declaration
+from haloforge.languages.calls.harness import Harness, Solution, snake_case
 from haloforge.languages.calls.signature import Signature, Type
 from haloforge.languages.rust import RUST
 
@@ -20,7 +22,7 @@ fn main() {
     let input = &mut haloforge::Input(&bytes);
     for _ in 0..input.int() {
         $declarations
-        let result: $result = crate::$function($arguments);
+        let result = $call;
         haloforge::print(b"$marker");
         haloforge::Put::put(&result);
         let _ = std::io::Write::flush(&mut std::io::stdout());
@@ -74,9 +76,78 @@ mod haloforge {
     impl<K: Put, V: Put> Put for HashMap<K, V> {
         fn put(&self) { head(b'd', self.len()); for (key, item) in self { key.put(); item.put() } }
     }
-    TUPLES
+    EXTENSIONS
 }
 """
+# This code is added to the driver only if the function has other types than the starter code would.
+# `Fit` converts an argument to the type of its parameter. What is borrowed is simply leaked.
+_OTHER_TYPES = """
+    use std::collections::{BTreeMap, VecDeque};
+    pub trait Fit<S> { fn fit(value: S) -> Self; }
+    macro_rules! numbers { ($source:ty: $($target:ty)*) => {
+        $(impl Fit<$source> for $target { fn fit(value: $source) -> Self { value as Self } })*
+    } }
+    numbers!(isize: i8 i16 i32 i64 i128 isize u8 u16 u32 u64 u128 usize f32 f64);
+    numbers!(f64: f32 f64);
+    impl Fit<bool> for bool { fn fit(value: bool) -> Self { value } }
+    impl Fit<String> for String { fn fit(value: String) -> Self { value } }
+    impl Fit<String> for char { fn fit(value: String) -> Self { value.parse().unwrap() } }
+    impl Fit<String> for &str { fn fit(value: String) -> Self { Box::leak(value.into()) } }
+    impl<S, T: Fit<S>> Fit<S> for &T {
+        fn fit(value: S) -> Self { Box::leak(Box::new(T::fit(value))) }
+    }
+    impl<S, T: Fit<S>> Fit<S> for &mut T {
+        fn fit(value: S) -> Self { Box::leak(Box::new(T::fit(value))) }
+    }
+    impl<S, T: Fit<S>> Fit<Option<S>> for Option<T> {
+        fn fit(value: Option<S>) -> Self { value.map(T::fit) }
+    }
+    fn all<S, T: Fit<S>>(items: Vec<S>) -> Vec<T> { items.into_iter().map(T::fit).collect() }
+    macro_rules! lists { ($($target:ty, $convert:expr;)*) => {
+        $(impl<S, T: Fit<S>> Fit<Vec<S>> for $target {
+            fn fit(value: Vec<S>) -> Self { $convert(all::<S, T>(value)) }
+        })*
+    } }
+    lists!(Vec<T>, Vec::from; VecDeque<T>, VecDeque::from; &[T], Vec::leak; &mut [T], Vec::leak;);
+    impl<S, T: Fit<S>, const N: usize> Fit<Vec<S>> for [T; N] {
+        fn fit(value: Vec<S>) -> Self {
+            std::convert::TryFrom::try_from(all::<S, T>(value)).ok().unwrap()
+        }
+    }
+    macro_rules! maps { ($($target:ty),*) => {
+        $(impl<A, B, K: Fit<A> + Ord + std::hash::Hash, V: Fit<B>> Fit<HashMap<A, B>> for $target {
+            fn fit(value: HashMap<A, B>) -> Self {
+                value.into_iter().map(|(key, item)| (K::fit(key), V::fit(item))).collect()
+            }
+        })*
+    } }
+    maps!(HashMap<K, V>, BTreeMap<K, V>);
+
+    macro_rules! integers { ($($source:ty)*) => {
+        $(impl Put for $source { fn put(&self) {
+            let word: Option<isize> = std::convert::TryFrom::try_from(*self).ok();
+            match word { Some(word) => word.put(), None => (*self as f64).put() }
+        } })*
+    } }
+    integers!(i8 i16 i32 i64 i128 u8 u16 u32 u64 u128 usize);
+    impl Put for f32 { fn put(&self) { (*self as f64).put() } }
+    impl Put for char { fn put(&self) { self.to_string().put() } }
+    impl Put for str { fn put(&self) { self.to_string().put() } }
+    impl Put for std::borrow::Cow<'_, str> { fn put(&self) { self.to_string().put() } }
+    impl<T: Put + ?Sized> Put for &T { fn put(&self) { T::put(self) } }
+    impl<T: Put + ?Sized> Put for &mut T { fn put(&self) { T::put(self) } }
+    impl<T: Put + ?Sized> Put for Box<T> { fn put(&self) { T::put(self) } }
+    impl<T: Put, E> Put for Result<T, E> { fn put(&self) { self.as_ref().ok().put() } }
+    impl<T: Put> Put for [T] { fn put(&self) { self.iter().collect::<Vec<_>>().put() } }
+    impl<T: Put, const N: usize> Put for [T; N] { fn put(&self) { self[..].put() } }
+    impl<T: Put> Put for VecDeque<T> { fn put(&self) { self.iter().collect::<Vec<_>>().put() } }
+    impl<K: Put, V: Put> Put for BTreeMap<K, V> {
+        fn put(&self) { head(b'd', self.len()); for (key, item) in self { key.put(); item.put() } }
+    }
+"""
+_SELF = re.compile(r"(?:&\s*(?:'\w+\s+)?)?(?:mut\s+)?self\b")
+# Captures the module or the type in the head of a block, such as `impl Trait for Solution`.
+_OWNER = re.compile(r"\b(mod|impl)\b(?:.*\bfor\b)?\s*(\w+)\s*\Z", re.S)
 
 
 def _put_tuple(size: int) -> str:
@@ -87,6 +158,38 @@ def _put_tuple(size: int) -> str:
         f"impl<{', '.join(f'{name}: Put' for name in types)}> Put for ({', '.join(types)},) "
         f"{{ fn put(&self) {{ head(b'l', {size}); {members} }} }}"
     )
+
+
+def _fit_tuple(size: int) -> str:
+    """Returns the Rust code that implements the driver's trait `Fit` for tuples of this size."""
+    numbers = range(size)
+    bounds = "".join(f"S{n}, T{n}: Fit<S{n}>, " for n in numbers)
+    source, target = ("".join(f"{letter}{n}," for n in numbers) for letter in "ST")
+    members = "".join(f"T{n}::fit(value.{n})," for n in numbers)
+    return (
+        f"impl<{bounds}> Fit<({source})> for ({target}) "
+        f"{{ fn fit(value: ({source})) -> Self {{ ({members}) }} }}"
+    )
+
+
+def _argument(variable: str, parameter: str, head: Declaration) -> str:
+    """Returns the expression that passes `variable` as this parameter. The type of a generic
+    parameter cannot guide a conversion, so such an argument is only borrowed."""
+    type_ = parameter.partition(":")[2].strip()
+    generic_names = {"impl", *re.findall(r"[<,]\s*(\w+)", head.generics)}
+    if generic_names.isdisjoint(re.findall(r"\w+", type_)):
+        return f"haloforge::Fit::fit({variable})"
+    if re.match(r"&[^\[<]*\bmut\b", type_):
+        return f"&mut *Box::leak(Box::new({variable}))"
+    return f"&{variable}" if type_.startswith("&") else variable
+
+
+def _object(type_path: str, code: str) -> str:
+    """Returns an expression that creates an object of the type on which a method is called."""
+    name = type_path.rpartition("::")[2]
+    if not re.search(rf"\bstruct\s+{name}\s*[({{]\s*\w", code):  # The type has no fields.
+        return f"({type_path} {{}})"
+    return f"{type_path}::{'new' if re.search(r'fn +new *[(] *[)]', code) else 'default'}()"
 
 
 class RustHarness(Harness):
@@ -124,6 +227,7 @@ class RustHarness(Harness):
     head = "fn {name}({parameters}) -> {result} {{"
     main = _MAIN
     declaration = "let {name} = {value};"
+    declares = r"\bfn\s+(?:r#)?NAME\s*(?:<[^{;]{1,200}?>\s*)?\("
     # These words cannot name a parameter or a function.
     reserved = (
         "abstract as async await become box break const continue crate do dyn else enum extern "
@@ -142,11 +246,54 @@ class RustHarness(Harness):
     def imports(self, signature: Signature) -> str:
         return "use std::collections::HashMap;\n\n" if signature.uses("dict") else ""
 
-    def join(self, code: str, main: str, name: str, signature: Signature) -> str:
-        """Appends the driver `main` to the solution `code`. The driver's placeholder TUPLES becomes
-        an implementation of `Put` for each size of tuple in the function's result."""
-        sizes = {len(each.parts) for each in signature.result.walk() if each.kind == "tuple"}
-        main = main.replace("TUPLES", "\n".join(map(_put_tuple, sorted(sizes))))
+    def parameters_of(self, declaration: Declaration) -> list[str]:
+        return [each for each in declaration.parameters if not _SELF.match(each)]
+
+    def call(self, solution: Solution, variables: list[str]) -> str:
+        head = solution.declaration
+        if head is None:
+            return f"crate::{super().call(solution, variables)}"
+        parameters = self.parameters_of(head)
+        if not self._has_usual_types(solution) and len(parameters) == len(variables):
+            variables = [_argument(*pair, head) for pair in zip(variables, parameters, strict=True)]
+        owners = [found[2] for scope in head.scopes if (found := _OWNER.search(scope))]
+        path = "::".join(["crate", *owners])
+        takes_self = len(parameters) < len(head.parameters)
+        target = f"{_object(path, RUST.masked(solution.code))}." if takes_self else f"{path}::"
+        return target + super().call(solution, variables)
+
+    def join(self, solution: Solution, main: str) -> str:
+        """Appends the driver `main` to the solution. The driver's placeholder EXTENSIONS becomes
+        the code for this function's tuples, and for types that the starter code does not have."""
+        types = solution.signature.all_types()
+        sizes = sorted({len(each.parts) for each in types if each.kind == "tuple"})
+        extensions = [*map(_put_tuple, sizes)]
+        if not self._has_usual_types(solution):
+            extensions += [_OTHER_TYPES, *map(_fit_tuple, sizes)]
+        main = main.replace("EXTENSIONS", "\n".join(extensions))
         # The full path is used, because the solution may not have imported HashMap.
         main = main.replace("HashMap<", "std::collections::HashMap<")
-        return super().join(code, main, name, signature)
+        # LeetCode's starter code implements a type that it does not define.
+        is_implied = "impl Solution" in "".join(solution.given)
+        if is_implied and not re.search(
+            r"\b(?:struct|enum)\s+Solution\b", RUST.masked(solution.code)
+        ):
+            main += "#[allow(dead_code)] struct Solution;\n"
+        return f"{_with_main_renamed(solution.code)}\n{main}"
+
+    def _has_usual_types(self, solution: Solution) -> bool:
+        """Returns whether the function has exactly the types that `starter_code` writes."""
+        head = solution.declaration
+        if head is None:
+            return False
+        written = [each.partition(":")[2] for each in self.parameters_of(head)]
+        written.append(head.after.removeprefix("->"))
+        usual = map(
+            self.type_name, (*solution.signature.parameter_types, solution.signature.result)
+        )
+        return [each.strip() for each in written] == [*usual]
+
+
+def _with_main_renamed(code: str) -> str:
+    """Gives the solution's `main` another name. The underscore marks it as unused on purpose."""
+    return RUST.replaced(code, r"(?<![\w.:])main(?=\s*\(\s*\))", "_own_main")

@@ -94,7 +94,9 @@ def parse_signature(text: str) -> Signature:
     try:
         [function] = parse_module(f"def {head}: pass").body
     except UNPARSED:
-        raise ValueError(f"expected a signature such as '{_EXAMPLE}'") from None
+        raise ValueError(
+            f"expected a signature such as '{_EXAMPLE}', in Python's syntax for every language"
+        ) from None
     assert isinstance(function, ast.FunctionDef)
     arguments = function.args
     if arguments.vararg or arguments.kwarg or arguments.kwonlyargs or arguments.defaults:
@@ -106,6 +108,14 @@ def parse_signature(text: str) -> Signature:
     if not all(name.isascii() for name in (function.name, *dict(parameters))):
         raise ValueError("expected only ASCII characters in the function and parameter names")
     return Signature(function.name, parameters, _type_of(function.returns, "the result"))
+
+
+def annotated_type(annotation: ast.expr | None) -> Type | None:
+    """Returns the type of an annotation, or None if it is missing or has no such type."""
+    try:
+        return _type_of(annotation, "")
+    except ValueError:
+        return None
 
 
 def _type_of(annotation: ast.expr | None, subject: str) -> Type:

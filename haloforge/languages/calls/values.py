@@ -17,6 +17,8 @@ from typing import Any, NamedTuple
 from haloforge.languages.calls.signature import INT, Signature, Type
 
 _INT_LIMIT = 2**63
+_SMALL = 1e-3  # Below this magnitude, the allowed error shrinks with the expected float.
+_NOISE = 1e-9  # A float this much smaller than the other results may be an inexact zero.
 # Matches an integer of at most 19 digits, as JSON writes it in a dictionary's key.
 _INTEGER = re.compile(r"0|-?[1-9][0-9]{0,18}")
 # Surrogates are not valid Unicode on their own, and cannot be encoded as UTF-8.
@@ -138,18 +140,38 @@ class Table(dict[Any, Any]):
         return repr([self[key] for key in sorted(self)] if is_sequence else dict(self))
 
 
-def matches(found: Any, expected: Any, tolerance: float) -> bool:
+def scale_of(calls: Sequence[Call]) -> float:
+    """Returns the magnitude of the largest float that the calls expect, but at most 1."""
+    scalars = scalars_in([call.expected for call in calls])
+    return min(1.0, max((abs(each) for each in scalars if type(each) is float), default=0) or 1.0)
+
+
+def allowed_error(expected: float, tolerance: float, scale: float | None) -> float:
+    """Returns by how much a result may differ from an expected float.
+
+    The `tolerance` is relative above 1, and absolute below. If `scale` is given, which `scale_of`
+    computes, it shrinks again for very small floats, so that 0 does not match all of them.
+    """
+    size = abs(expected)
+    if scale is None:
+        return tolerance * max(1, size)
+    if size <= _NOISE * scale:
+        size = scale
+    return tolerance * max(size, min(1, size / _SMALL))
+
+
+def matches(found: Any, expected: Any, tolerance: float, scale: float | None = None) -> bool:
     """Returns whether a program's result matches the `expected` result.
 
-    Integers must be equal. Floats may differ by `tolerance`, which is relative if the expected
-    magnitude is above 1, and absolute otherwise. A boolean never matches a number.
+    Integers must be equal, and floats may differ by their `allowed_error`. A boolean never matches
+    a number.
     """
     if expected is None or isinstance(expected, bool | str):
         return type(found) is type(expected) and found == expected
     if isinstance(expected, int | float):
         if type(found) not in (int, float):
             return False
-        allowed = 0 if isinstance(expected, int) else tolerance * max(1, abs(expected))
+        allowed = 0 if isinstance(expected, int) else allowed_error(expected, tolerance, scale)
         return bool(found == expected or 0 < abs(found - expected) <= allowed)
     # The expected value is converted to the form that Lua or JavaScript would give it. Lua numbers
     # a list's items from 1 and omits `nil`, and JavaScript's keys are strings.
@@ -160,8 +182,11 @@ def matches(found: Any, expected: Any, tolerance: float) -> bool:
         expected = {str(key): item for key, item in expected.items()}
     if isinstance(expected, dict):
         has_keys = isinstance(found, dict) and found.keys() == expected.keys()
-        return has_keys and all(matches(found[key], expected[key], tolerance) for key in expected)
+        return has_keys and all(
+            matches(found[key], expected[key], tolerance, scale) for key in expected
+        )
     has_length = isinstance(found, list | tuple) and len(found) == len(expected)
     return has_length and all(
-        matches(item, wanted, tolerance) for item, wanted in zip(found, expected, strict=True)
+        matches(item, wanted, tolerance, scale)
+        for item, wanted in zip(found, expected, strict=True)
     )

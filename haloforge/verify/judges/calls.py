@@ -10,12 +10,13 @@ from typing import Any
 
 from haloforge.languages.calls import HARNESSES
 from haloforge.languages.calls.signature import parse_signature
-from haloforge.languages.calls.values import Call, matches
+from haloforge.languages.calls.values import Call, matches, scale_of
 from haloforge.languages.calls.wire import ARGUMENTS_FILE, decode_results, encode_arguments
 from haloforge.sandbox.process import RunResult
 from haloforge.schema import Outcome, Problem
 from haloforge.verify.extraction.extract import Extracted
 from haloforge.verify.judges.compilation import compile_answer, run_command
+from haloforge.verify.judges.given_code import given_by, with_implicit_imports
 from haloforge.verify.judges.judgement import Judgement, failure, is_repeatable_run
 from haloforge.verify.limits import run_limits
 from haloforge.verify.sandbox import Sandbox
@@ -46,7 +47,10 @@ def judge_calls(
     # braces. They are added back here.
     if problem.prefix is not None and harness.language.braces:
         code += "\n}" * harness.language.open_braces(code)
-    source = replace(answer, code=harness.program(code, signature))
+    if toolchain.language == "python":
+        code = with_implicit_imports(code)
+    solution = harness.solution(code, signature, given_by(problem, toolchain.language))
+    source = replace(answer, code=harness.program(solution))
     built = compile_answer(source, toolchain, sandbox, settings, solution=answer.code)
     if built.program is None:  # The code did not compile, so all tests count as failed.
         return built.failed(len(calls))
@@ -59,12 +63,13 @@ def judge_calls(
     run = sandbox.run(command, files, b"", limits, toolchain.executable)
 
     results = decode_results(run.stdout, len(calls))
-    tolerance = problem.float_tolerance or harness.tolerance
+    tolerance = problem.float_tolerance or harness.tolerance_for(solution)
+    scale = None if problem.float_tolerance else scale_of(calls)
     passed = [
-        matches(result, call.expected, tolerance)
+        matches(result, call.expected, tolerance, scale)
         for result, call in zip(results, calls, strict=False)
     ]
-    failures = _failures(harness.function_name(signature), calls, results, passed, run)
+    failures = _failures(solution.name, calls, results, passed, run)
     return replace(
         built.judgement(),
         outcome=next(iter(failures), Outcome.PASSED),

@@ -10,6 +10,7 @@ from haloforge.schema import Outcome, Problem
 from haloforge.verify.extraction.extract import PROGRAM, Extracted, Wanted, extract
 from haloforge.verify.judges import Judgement
 from haloforge.verify.judges.calls import judge_calls
+from haloforge.verify.judges.given_code import given_by
 from haloforge.verify.kinds.programs import ToolchainJudge
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
@@ -52,8 +53,11 @@ class CallsJudge(ToolchainJudge):
     def _test_inputs(self, problem: Problem) -> list[object]:
         """Returns everything about the tests that belongs in the key of a cached judgement."""
         # A `prefix` is code that a base model continues. With one, the judge adds missing closing
-        # braces, which affects the result.
-        return [*super()._test_inputs(problem), problem.prefix is None]
+        # braces, which affects the result. What the model was given decides which function is
+        # called, and which imports are supplied.
+        languages = [problem.language] if problem.language else HARNESSES
+        given = [given_by(problem, language) for language in languages]
+        return [*super()._test_inputs(problem), problem.prefix is None, *dict.fromkeys(given)]
 
 
 def _fault(problem: Problem, language: str) -> str:
