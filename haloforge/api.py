@@ -142,11 +142,10 @@ def problem_of(given: ProblemOrFields, entry_point: str | None = None) -> Proble
     function = entry_point or default_function(fields)
     tests = with_function_named(tests, fields) if tests else tests
     fields = {name: value for name, value in fields.items() if name not in NAME_COLUMNS}
+    signature = typed_signature({**fields, "tests": tests, "fn_name": function})
     try:
         # Convert tests in any data set's format to the fields of a `Problem`, such as `test_code`.
-        test_fields = judge_fields(
-            tests, str(fields.get("prompt", "")), function, typed_signature(fields)
-        )
+        test_fields = judge_fields(tests, str(fields.get("prompt", "")), function, signature)
     except ValueError as error:
         raise InputError(f"field 'tests': {error}") from None
     fields = with_test_fields(fields, test_fields)

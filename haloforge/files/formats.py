@@ -27,7 +27,7 @@ _ARRAY_START = re.compile(
     r"\s*"
     r'(\{\s*\n\s*"(data|rows|examples|records|problems)"\s*:\s*)?'  # An optional `{ "data":`.
     r"\[\s*"  # The array's opening bracket.
-    r"(?=[{\]])"  # An object or the end of the array must follow.
+    r"(?=[{\]]|\[\s*\{)"  # An object, a list of objects or the end of the array must follow.
 )
 """Matches the start of an array of rows, or of an object whose only field is such an array. The
 object must have a line break after its opening brace, which never happens in JSON Lines."""
@@ -124,7 +124,7 @@ def _multiline_rows(location: str, source: io.TextIOWrapper) -> Rows:
     is_file_read = False
     while True:
         position = _skip_separators(buffer, position)
-        if buffer.startswith("{", position):
+        if buffer.startswith(("{", "[") if array_start else "{", position):
             try:
                 _, end = decode(buffer, position)
             except RecursionError:
@@ -140,7 +140,10 @@ def _multiline_rows(location: str, source: io.TextIOWrapper) -> Rows:
                     ) from None
             else:
                 num_rows += 1
-                yield f"{location}, row {num_rows}", _LINE_ENDS.sub(" ", buffer[position:end])
+                row = _LINE_ENDS.sub(" ", buffer[position:end])
+                if row.startswith("["):  # A conversation may be a plain list of turns.
+                    row = f'{{"messages": {row}}}'
+                yield f"{location}, row {num_rows}", row
                 position = end
                 continue
         elif is_file_read or position < len(buffer):

@@ -17,7 +17,7 @@ from haloforge.api import JudgeSettings, problem_of, score
 from haloforge.errors import InputError
 from haloforge.schema import UNSCORED, Problem, Verdict
 from haloforge.store.judged import FAULTLESS_OUTCOMES, is_solved
-from haloforge.tasks.attachments import implied_judge, typed_signature
+from haloforge.tasks.attachments import given_code_fields, implied_judge, typed_signature
 from haloforge.tasks.forms import native
 from haloforge.tasks.forms.cases import COLUMNS, PARTS, SHOWN, judge_fields
 from haloforge.tasks.forms.code_tests import code_fields
@@ -92,6 +92,7 @@ def problem_in(row: Mapping[str, Any]) -> Problem:
     filled = with_known_columns(function_named_in(unpacked(filled.get("extra_info"))) | filled)
     # Keep only the fields of a `Problem` that can affect a verdict.
     fields = {name: filled[name] for name in filled.keys() & JUDGED - {"date"}}
+    fields |= given_code_fields(filled)
     # A judge that applies edits to a project also reads the reference solution.
     if "reference" in filled and judge_named(implied_judge(filled)).applies_edits:
         fields["reference"] = filled["reference"]

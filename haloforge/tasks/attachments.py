@@ -22,6 +22,7 @@ from typing import Any
 from haloforge.errors import InputError
 from haloforge.schema import PATCH_FIELDS, PROJECT_FIELDS
 from haloforge.store.storage import split_address_options, within
+from haloforge.tasks import format_6
 from haloforge.tasks.literals import unpacked
 from haloforge.verify.extraction.answer_files import as_completion
 from haloforge.verify.kinds import judge_named
@@ -41,6 +42,7 @@ _AMBIGUOUS_FIELDS = {
 columns."""
 AMBIGUOUS_COLUMNS = frozenset({"environment", "metadata"}.union(*_AMBIGUOUS_FIELDS.values()))
 """The fields of a problem whose names data sets also use for unrelated columns."""
+_TEST_COLUMNS = ("tests", "test_cases", "input_output", "public_tests")
 _PLACE = re.compile(r"(.*), (?:line|row) \d+")
 """Matches the place of a row, such as `data.jsonl, line 7`. The group is the file."""
 _LANGUAGE_BY_SUFFIX = {
@@ -77,10 +79,7 @@ def implied_judge(row: Mapping[str, Any]) -> str | None:
     `sql` if the row has that judge's fields, and otherwise None."""
     if row.get("judge"):
         return str(row["judge"])
-    # A `signature` does not imply judge `calls` for Python. Python data sets have columns of that
-    # name too, and can be judged without a signature.
-    is_python = language_of(str(row.get("language") or "python")) == "python"
-    if not is_python and str(row.get("signature")).startswith("def ") and not row.get("test_code"):
+    if row.get("signature") and not row.get("test_code") and _has_typed_calls(row):
         return "calls"
     # A `commit` alone is not enough to tell judge `patch` from judge `project`.
     if row.get("test_command") and any(row.get(name) for name in {*PATCH_FIELDS} - {"commit"}):
@@ -99,6 +98,39 @@ def implied_judge(row: Mapping[str, Any]) -> str | None:
     # A `database` that is neither a script nor a database file may be an unrelated column, unless
     # the row has a reference.
     return "sql" if row.get("reference") or is_database else None
+
+
+def _has_typed_calls(row: Mapping[str, Any]) -> bool:
+    """Returns whether the tests of a row with a `signature` are calls of that function."""
+    signature = str(row["signature"])
+    is_python = language_of(str(row.get("language") or "python")) == "python"
+    if not is_python and signature.startswith("def "):
+        return True
+    # Data sets have unrelated columns of this name too, so here the tests must look like calls.
+    if "(" not in signature or format_6.is_active():
+        return False
+    tests = next((row[name] for name in _TEST_COLUMNS if row.get(name) is not None), row)
+    tests = unpacked(tests)
+    first = tests[0] if isinstance(tests, list) and tests else tests
+    if not isinstance(first, Mapping):
+        return False
+    # Python tests that name their function are judged without a signature.
+    names = ("fn_name", "func_name", "function_name", "method_name")
+    if is_python and any(row.get(name) or first.get(name) for name in names):
+        return False
+    inputs = unpacked(first.get("inputs"))
+    if first is tests and isinstance(inputs, list) and inputs:  # These are the inputs of all tests.
+        inputs = inputs[0]
+    arguments = first.get("input", first.get("in", inputs))
+    return isinstance(arguments, list | tuple | Mapping)
+
+
+def given_code_fields(row: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns the fields with the code that the model had to continue, if the row's judge reads
+    them. They decide whether imports are supplied."""
+    judge = judge_named(implied_judge(row))
+    names = ("starter_code", "answer_start") if judge.has_call_tests or judge.appends_tests else ()
+    return {name: row[name] for name in names if row.get(name) and row.get("language")}
 
 
 def typed_signature(row: Mapping[str, Any]) -> str | None:

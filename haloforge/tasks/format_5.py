@@ -22,6 +22,7 @@ from functools import wraps
 from typing import ParamSpec, TypeVar
 
 from haloforge.errors import InputError
+from haloforge.tasks import format_6
 from haloforge.tasks.reading_report import say_once
 
 _P = ParamSpec("_P")
@@ -41,7 +42,8 @@ def reading(active: bool = True) -> Iterator[None]:
     the block reads them by today's rules."""
     token = _is_active.set(active)
     try:
-        yield
+        with format_6.reading(active):
+            yield
     finally:
         _is_active.reset(token)
 
@@ -65,8 +67,9 @@ def with_fallback(read: Callable[_P, _T]) -> Callable[_P, _T]:
         try:
             return read(*args, **kwargs)
         except InputError as error:
-            if _is_resuming.get() and not is_active():
-                with suppress(InputError), reading():
+            may_fall_back = _is_resuming.get() and not is_active()
+            for rules in (format_6.reading, reading) if may_fall_back else ():
+                with suppress(InputError), rules():
                     result = read(*args, **kwargs)
                     say_once(
                         f"warning: the run resumes, but a new run would refuse this data: {error}"

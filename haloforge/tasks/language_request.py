@@ -13,15 +13,15 @@ import re
 from collections.abc import Callable
 
 from haloforge.languages import LANGUAGES
-from haloforge.languages.calls import HARNESSES
-from haloforge.languages.calls.signature import parse_signature
 from haloforge.languages.csharp import MONO_LIMITS
 from haloforge.schema import Limits, Problem
 from haloforge.tasks.task import Task
+from haloforge.tasks.typed_calls import signature_to_show
 from haloforge.verify.toolchains import has_only_mono
 
 DEFAULT_LANGUAGE = "cpp"
 ASK_FOR_QUERY = "Answer with one SQLite query in a ```sql block."
+_ASK_FOR_FUNCTION = "\n\nYour code must define this function:\n\n"
 _SQL_NOTE = f"\n\n{ASK_FOR_QUERY}"
 _MONO = f"\n\n{MONO_LIMITS}"
 """The note that tells the model what Mono, a C# compiler, cannot compile."""
@@ -102,18 +102,20 @@ def as_format_3(problem: Problem) -> Problem:
 
 
 def _with_signature_shown(problem: Problem) -> Problem:
-    """Adds the function's signature to the prompt of a problem whose tests are typed calls. The
-    function must have exactly these types, so the model has to see them."""
-    language = problem.language or ""
-    given_code = problem.prefix or problem.answer_start or problem.starter_code.get(language)
-    if given_code or not problem.signature or language not in HARNESSES:
+    """Adds the function's signature to the prompt of a problem whose tests are typed calls, unless
+    the model is given it already."""
+    start = signature_to_show(problem)
+    if not start:
         return problem
-    if f"```{language}\n" in Task(problem).prompt.text:
-        return problem
-    # The language's harness translates the signature, which is written in Python's syntax.
-    start = HARNESSES[language].starter_code(parse_signature(problem.signature))
-    request = f"\n\nYour code must define this function:\n\n```{language}\n{start}\n```"
+    request = f"{_ASK_FOR_FUNCTION}```{problem.language}\n{start}\n```"
     return with_question(problem, lambda question: question.rstrip() + request)
+
+
+def without_signature_shown(problem: Problem) -> Problem:
+    """Removes the signature that `with_answer_instructions` has added to a question."""
+    if problem.prefix or not problem.signature:
+        return problem
+    return with_question(problem, lambda question: question.partition(_ASK_FOR_FUNCTION)[0])
 
 
 def _with_language_named(problem: Problem) -> Problem:

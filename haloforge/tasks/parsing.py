@@ -25,6 +25,7 @@ from haloforge.tasks.columns import may_hold_tests
 from haloforge.tasks.conversations import TOOL, read_turns, turns_in, unpacked
 from haloforge.tasks.patches import with_code_shown
 from haloforge.tasks.tested_names import with_names_shown
+from haloforge.tasks.typed_calls import calls_fault
 from haloforge.verify.extraction.likeness import guess_language
 from haloforge.verify.kinds import JUDGES, judge_named
 from haloforge.verify.toolchains import language_of
@@ -124,6 +125,8 @@ def parse_problem(row: dict[str, Any], place: str) -> Problem:
         row = {**row, "problem_id": digest(row.get("prompt"), row.get("messages"), *prefix)}
     try:
         problem = Problem.model_validate(row)
+        if fault := calls_fault(problem):
+            raise InputError(fault)
         # If the model must answer with edits, the prompt has to show the code to edit.
         return with_code_shown(problem) if judge_named(judge).applies_edits else problem
     except InputError as error:

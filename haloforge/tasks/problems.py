@@ -24,7 +24,7 @@ from haloforge.languages import LANGUAGES as LANGUAGES
 from haloforge.schema import Problem, digest, digest_of
 from haloforge.store.run import stored_identity
 from haloforge.store.storage import local_path
-from haloforge.tasks import format_5
+from haloforge.tasks import format_5, format_6
 from haloforge.tasks.attachments import AMBIGUOUS_COLUMNS
 from haloforge.tasks.bundled import STARTER as STARTER
 from haloforge.tasks.bundled import bundled_rows
@@ -96,9 +96,10 @@ def read_problems(
     if language is not None and language not in LANGUAGES:
         raise InputError(f"unknown language '{language}'; known: {', '.join(LANGUAGES)}")
     # `_read` is cached. It must read again if the source or a SQL problem's database has changed,
-    # or if a resumed run needs the reading rules of release 0.5.0 (`format_5`).
+    # or if a resumed run needs the reading rules of an earlier release.
     version = FileVersion.of(Path(source)) if Path(source).is_file() else None
-    all_problems = _read(source, language, version, DATABASE_FILES.revision(), format_5.is_active())
+    formats = format_5.is_active(), format_6.is_active()
+    all_problems = _read(source, language, version, DATABASE_FILES.revision(), formats)
     problems = _of_difficulty(list(all_problems), difficulty, source)
     # Pinning points each problem to a snapshot of its project or database, which cannot change
     # during a run.
@@ -112,7 +113,7 @@ def _read(
     language: str | None,
     version: FileVersion | None,
     database_revision: int,
-    is_format_5: bool,
+    earlier_formats: tuple[bool, bool],
 ) -> tuple[Problem, ...]:
     """Reads all problems in `source`. The last three arguments only serve as parts of the cache's
     key, so that a file is read again if it has changed, or is to be read by other rules."""
@@ -195,6 +196,10 @@ def earlier_readings(source: str, language: str | None) -> Iterator[list[Problem
         # Today's reading comes before that of release 0.5.0 (`format_5`). That one knows fewer
         # columns, and would tell the user that they are ignored even if the run uses them.
         yield read_problems(source, language)
+    with suppress(InputError):
+        with format_6.reading():
+            problems = read_problems(source, language)
+        yield problems
     with suppress(InputError):
         with format_5.reading():
             problems = read_problems(source, language)

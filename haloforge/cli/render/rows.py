@@ -22,6 +22,7 @@ from haloforge.data.prepare import Preview
 from haloforge.data.show import Shown, num_tests
 from haloforge.data.split import NO_DIFFICULTY, Part
 from haloforge.tasks.conversations import turns_of
+from haloforge.tasks.forms.cases import INPUTS, OUTPUTS
 from haloforge.tasks.problems import untested_warning
 
 _BAR_WIDTH = 40
@@ -29,6 +30,7 @@ _SHOWN_NAMES = 10  # A chart or table shows this many categories, and sums up th
 _MAX_TURN_LINES = 60
 _MAX_TURN_CHARACTERS = 6000
 _SHOWN_TESTS = 2
+_RESULT_KEYS = (*OUTPUTS, "expected")
 _MAX_VALUE_CHARACTERS = 60
 _MAX_TEST_CODE_LINES = 6
 # This matches a fenced code block, which may be unclosed.
@@ -157,7 +159,7 @@ def _print_tests(console: Console, row: dict[str, Any]) -> None:
     shown_tests = tests[:_SHOWN_TESTS] if isinstance(tests, list) else []
     for test in shown_tests:
         fields = test if isinstance(test, dict) else {"stdin": "?", "stdout": "?"}
-        sides = (visible(_shortened(fields.get(side, ""))) for side in ("stdin", "stdout"))
+        sides = (visible(_shortened(_side(fields, keys))) for keys in (INPUTS, _RESULT_KEYS))
         _print_line(console, " -> ".join(sides))
     num_hidden = number - _SHOWN_TESTS
     hidden_label = "more"
@@ -171,6 +173,11 @@ def _print_tests(console: Console, row: dict[str, Any]) -> None:
         hidden_label = "more lines"
     if num_hidden > 0:
         _print_line(console, f"... {num_hidden:,} {hidden_label}", "dim")
+
+
+def _side(test: dict[str, Any], keys: Iterable[str]) -> Any:
+    """Returns a test's input or output, which is under one of these `keys`."""
+    return next((test[key] for key in keys if key in test), "")
 
 
 def _shortened(value: Any) -> str:

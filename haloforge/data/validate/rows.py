@@ -35,6 +35,7 @@ from haloforge.tasks.sft import check_messages
 from haloforge.tasks.task import Task
 from haloforge.tasks.tools import CALLS, FUNCTIONS, TOOL, TOOLS, TRAJECTORY, tools_in, uses_tools
 from haloforge.verify.extraction.extract import extract
+from haloforge.verify.toolchains import language_of
 
 Purpose = Literal["sft", "problems"]
 # A row without an answer counts as a problem if it has one of these fields.
@@ -172,7 +173,8 @@ def check_row(line: str, place: str, purpose: Purpose | None) -> Checked:
         purpose = "problems" if not answered and row.keys() & _PROBLEM_FIELDS else "sft"
     checked = _check_problem(row, place) if purpose == "problems" else _check_sft_row(row, place)
     checked.licence = _first_name_in(row, "license", "licence") or checked.licence
-    checked.language = _first_name_in(row, "language") or checked.language
+    if language := _first_name_in(row, "language"):
+        checked.language = language_of(language) or language
     return checked
 
 

@@ -20,10 +20,13 @@ recognized.
 import json
 import re
 from collections.abc import Mapping
+from contextlib import suppress
+from itertools import product
 from typing import Any, NamedTuple
 
 from haloforge.files.limits import TOO_DEEP, is_too_deep
-from haloforge.languages.calls.signature import Signature, parse_signature
+from haloforge.languages.calls.harness import snake_case
+from haloforge.languages.calls.signature import Signature, Type, parse_signature
 from haloforge.languages.calls.values import Call
 from haloforge.schema import UNPARSED
 from haloforge.tasks import format_5
@@ -199,13 +202,54 @@ def _typed_call(case: Case, signature: Signature) -> Call:
     if isinstance(case.input, str) and isinstance(case.output, str):
         return Call.parse(case.input, case.output, signature)
     arguments, expected = _call(case)
-    try:
-        return Call.of(arguments, expected, signature)
-    except ValueError:
-        if not (isinstance(expected, list) and len(expected) == 1):
-            raise
     # APPS wraps many results in a list, so the list's only element is tried next.
-    return Call.of(arguments, expected[0], signature)
+    is_wrapped = isinstance(expected, list) and len(expected) == 1
+    results = [expected, expected[0]] if is_wrapped else [expected]
+    by_name = _arguments_by_name(case.input, signature)
+    readings = [*product([arguments, *by_name], results)]
+    for each, result in readings:
+        with suppress(ValueError):
+            return Call.of(each, result, signature)
+    for each, result in readings:
+        with suppress(ValueError):
+            restored = [*map(_as_before_table, each, signature.parameter_types)]
+            restored += each[len(restored) :]
+            return Call.of(restored, _as_before_table(result, signature.result), signature)
+    return Call.of(*readings[-1], signature)  # This raises the error.
+
+
+def _arguments_by_name(given: Any, signature: Signature) -> list[list[Any]]:
+    """Returns the one list of arguments in an object whose keys are the parameters, as in
+    Exercism's canonical data. Returns no list for any other input."""
+    if not isinstance(given, dict):
+        return []
+    names = [name for name, _ in signature.parameters]
+    if not given.keys() >= {*names}:
+        names = [*map(snake_case, names)]
+        given = {snake_case(str(key)): value for key, value in given.items()}
+    # A table gives each test the keys of all tests, with null for those that it lacks.
+    filled = {key for key, value in given.items() if value is not None}
+    return [[given[name] for name in names]] if filled <= {*names} <= given.keys() else []
+
+
+def _as_before_table(value: Any, type_: Type) -> Any:
+    """Undoes what a table such as Parquet does to a value. It turns integers into floats if other
+    rows have floats, and gives a dictionary the keys of all others, with null."""
+    parts = type_.parts
+    match type_.kind, value:
+        case "optional", _:
+            return _as_before_table(value, parts[0])
+        case "int", float() if value.is_integer() and abs(value) < 2**53:
+            return int(value)
+        case "list", list():
+            return [_as_before_table(item, parts[0]) for item in value]
+        case "tuple", list() if len(value) == len(parts):
+            return [*map(_as_before_table, value, parts)]
+        case "dict", dict():
+            keeps_null = parts[1].kind == "optional"
+            entries = (each for each in value.items() if keeps_null or each[1] is not None)
+            return {key: _as_before_table(item, parts[1]) for key, item in entries}
+    return value
 
 
 def cases_in(tests: Any, function: str | None = None) -> list[Case]:
@@ -337,6 +381,8 @@ def _case(test: Any, function: str | None) -> Case:
     fields = test if isinstance(test, dict) else {}
     inputs = [fields[name] for name in INPUTS if name in fields]
     outputs = [fields[name] for name in OUTPUTS if name in fields]
+    if function and not outputs and "expected" in fields:  # This is Exercism's name for a result.
+        outputs = [fields["expected"]]
     if len(inputs) != 1 or len(outputs) != 1:
         raise ValueError(f"expected tests, each with 'input' and 'output', found {test!r:.40}")
     [given] = inputs
