@@ -5,7 +5,9 @@ problem's tests ran against its reference solution. NotPortableError gives the r
 cannot be ported.
 """
 
+import ast
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import Any
 
 from haloforge.data.port.recording import NotPortableError, Recorded
@@ -18,8 +20,10 @@ from haloforge.languages.calls.signature import (
     STR,
     Signature,
     Type,
+    annotated_type,
     optional,
 )
+from haloforge.languages.calls.values import typed
 
 # Each entry has some Python classes and the type that covers them. The first entry that fits wins,
 # so a mix of integers and floats becomes FLOAT.
@@ -41,9 +45,11 @@ class MixedTypesError(NotPortableError):
         super().__init__("one of its values has several types")
 
 
-def infer_signature(calls: Sequence[Recorded]) -> Signature:
-    """Returns the signature that fits all recorded calls. Raises NotPortableError if there is
-    none."""
+def infer_signature(
+    calls: Sequence[Recorded], definition: ast.FunctionDef | None = None
+) -> Signature:
+    """Returns the signature that fits all recorded calls. The annotations in the function's
+    `definition` are used where the values fit them. Raises NotPortableError if nothing fits."""
     if all(call.result is None for call in calls):
         raise NotPortableError(
             "its function returns nothing, but ported tests can check only return values"
@@ -52,11 +58,24 @@ def infer_signature(calls: Sequence[Recorded]) -> Signature:
     name = calls[0].function.rpartition(".")[2]
     if not all(each.isascii() for each in (name, *calls[0].arguments)):
         raise NotPortableError("a name in its signature is not ASCII")
+    declared = ast.walk(definition.args) if definition else ()
+    annotations = {each.arg: each.annotation for each in declared if isinstance(each, ast.arg)}
     parameters = tuple(
-        (parameter, infer_type([call.arguments[parameter] for call in calls]))
-        for parameter in calls[0].arguments
+        (each, _type_for([call.arguments[each] for call in calls], annotations.get(each)))
+        for each in calls[0].arguments
     )
-    return Signature(name, parameters, infer_type([call.result for call in calls]))
+    result = _type_for([call.result for call in calls], definition.returns if definition else None)
+    return Signature(name, parameters, result)
+
+
+def _type_for(values: Sequence[Any], annotation: ast.expr | None) -> Type:
+    """Returns the annotated type if all `values` fit it, and otherwise the inferred one."""
+    type_ = annotated_type(annotation)
+    with suppress(ValueError):
+        # The comparison fails if a value had to be converted, as a tuple to a list.
+        if type_ and all(typed(value, type_) == value for value in values):
+            return type_
+    return infer_type(values)
 
 
 def infer_type(values: Sequence[Any], depth: int = MAX_DEPTH) -> Type:

@@ -18,8 +18,7 @@ from haloforge.data.port.recording import Arguments
 from haloforge.languages.calls.signature import Signature, Type
 
 _ATTEMPTS_PER_INPUT = 4
-# Floats are changed by multiples of this step, which is exact in the 32-bit floats of C++, Java and
-# C#.
+# Floats are changed by multiples of this step, which is exact even in floats of 32 bits.
 _FLOAT_STEP = 0.25
 # These are the probabilities of replacing a value by a recorded one, of changing a list's length
 # instead of an item, and of removing a dictionary's key instead of changing its value.

@@ -34,6 +34,7 @@ from haloforge.verify.workers.local import LocalPool
 
 # The key that marks a file as ported in its sidecar, the JSON file that records the file's origin.
 _RULE = "ported"
+_REVISION = 2  # Raise this if the findings change, so that a stopped command reuses no old ones.
 Finding = PortedTests | str
 """The ported tests of a problem, or the reason why it cannot be ported to any language."""
 
@@ -136,7 +137,7 @@ def _findings(
     """Returns the ported tests of each problem, or the reason why it has none. Each result is
     appended to `progress_file` as soon as it is known."""
     keys = [
-        digest(__version__, problem.model_dump_json(), add_inputs, settings.seed)
+        digest(__version__, _REVISION, problem.model_dump_json(), add_inputs, settings.seed)
         for problem in problems
     ]
     known = _read_progress(progress_file)

@@ -12,13 +12,16 @@ from contextlib import suppress
 from random import Random
 from typing import Any, NamedTuple
 
+from haloforge.data.port.demands import require_any_order_of_keys, require_one_result
 from haloforge.data.port.inference import infer_signature
 from haloforge.data.port.mutation import mutated_inputs
 from haloforge.data.port.recording import NotPortableError, Recorded, Reference
-from haloforge.languages.calls.signature import Signature
-from haloforge.languages.calls.values import Call, matches, scalars_in
+from haloforge.languages.calls.harness import SINGLE_TOLERANCE, Harness
+from haloforge.languages.calls.signature import Signature, parse_signature
+from haloforge.languages.calls.values import Call, matches, scalars_in, scale_of
 from haloforge.schema import Problem, digest
 from haloforge.tasks.task import Task
+from haloforge.verify.converted_calls import has_generated_tests
 from haloforge.verify.verifier import Verifier
 
 NUM_TESTS = 20
@@ -47,20 +50,30 @@ class PortedTests(NamedTuple):
 
 def port_tests(problem: Problem, verifier: Verifier, add_inputs: bool, seed: int) -> PortedTests:
     """Records the calls that a problem's tests make, and turns them into tests for any language. If
-    `add_inputs` is set, tests with new inputs are added.
+    `add_inputs` is set, the model will see the reference, and tests with new inputs are added.
 
     Raises NotPortableError if the problem cannot be ported, and InfraError if the sandbox fails.
     """
-    if not Task(problem).judge.has_python_tests:
+    judge = Task(problem).judge
+    if not (judge.has_python_tests or judge.has_call_tests):
         raise NotPortableError(
             "it has no tests that call a Python function, such as `assert f(1) == 2`"
         )
     if not problem.reference.get("python"):
         raise NotPortableError("it has no reference in Python")
     reference = Reference(problem, verifier)
-    all_calls = reference.calls_of_tests()
-    recorded = _with_usual_parameters(all_calls)[:MAX_RECORDED]
-    signature = infer_signature(recorded)
+    if judge.has_call_tests:
+        signature = parse_signature(problem.signature or "")
+        all_calls = _given_calls(problem, signature, reference)
+        recorded = all_calls[:MAX_RECORDED]
+    else:
+        all_calls = reference.calls_of_tests()
+        recorded = _with_usual_parameters(all_calls)[:MAX_RECORDED]
+        signature = infer_signature(recorded, reference.definition_of(recorded[0].function))
+        require_any_order_of_keys(reference, recorded)
+        # Tests that were generated from a list of calls compare as a port does.
+        if not add_inputs and not has_generated_tests(problem):
+            require_one_result(reference, recorded, problem.test_code or "")
     calls = _typed_calls(recorded, signature)
     if not calls:
         raise NotPortableError("its integers need more than 64 bits")
@@ -79,11 +92,16 @@ def port_tests(problem: Problem, verifier: Verifier, add_inputs: bool, seed: int
     # A recorded call is kept if it gives the same result again. Each is removed from `unmatched`,
     # so only the calls with new inputs remain there.
     unmatched = {repr(call.arguments): call for call in rerun_calls}
+    tolerance = _FLOAT_TOLERANCE
+    if judge.has_call_tests:
+        tolerance = problem.float_tolerance or Harness.tolerance
     confirmed = []
     for call in calls:
         rerun = unmatched.pop(repr(call.arguments), None)
-        if _same_result(rerun, call):
+        if rerun and matches(rerun.expected, call.expected, tolerance):
             confirmed.append(call)
+        elif rerun and judge.has_call_tests:
+            raise NotPortableError("its reference does not pass its tests")
     # More than half of the recorded calls must give the same result again.
     if 2 * len(confirmed) <= len(calls):
         raise NotPortableError(
@@ -92,10 +110,33 @@ def port_tests(problem: Problem, verifier: Verifier, add_inputs: bool, seed: int
         )
 
     tests = confirmed + _most_varied([*unmatched.values()], confirmed)
-    if len({repr(call.expected) for call in tests}) < 2:
+    if _constant_passes(tests, problem.float_tolerance):
         raise NotPortableError("all its tests expect the same result, so a constant would pass")
     stored = [call.stored() for call in tests]
     return PortedTests(str(signature), stored, len(confirmed), len(all_calls) - len(confirmed))
+
+
+def _given_calls(problem: Problem, signature: Signature, reference: Reference) -> list[Recorded]:
+    """Returns the distinct tests of a problem of judge `calls`, as if they had been recorded."""
+    function = reference.entry_point_for(signature.name)
+    names = [name for name, _ in signature.parameters]
+    calls = {repr(call.arguments): call for call in problem.calls()}.values()
+    return [
+        Recorded(function, dict(zip(names, call.arguments, strict=True)), call.expected)
+        for call in calls
+    ]
+
+
+def _constant_passes(tests: list[Call], tolerance: float | None) -> bool:
+    """Returns whether the judge could accept one of the expected results for all tests."""
+    scale = None if tolerance else scale_of(tests)
+    return any(
+        all(
+            matches(one.expected, call.expected, tolerance or SINGLE_TOLERANCE, scale)
+            for call in tests
+        )
+        for one in tests
+    )
 
 
 def _with_usual_parameters(calls: Sequence[Recorded]) -> list[Recorded]:
@@ -123,10 +164,6 @@ def _with_sorted_keys(value: Any) -> Any:
     if isinstance(value, list | tuple):
         return type(value)(map(_with_sorted_keys, value))
     return value
-
-
-def _same_result(rerun: Call | None, first: Call) -> bool:
-    return rerun is not None and matches(rerun.expected, first.expected, _FLOAT_TOLERANCE)
 
 
 def _most_varied(candidates: list[Call], confirmed: list[Call]) -> list[Call]:

@@ -14,7 +14,7 @@ from haloforge.languages.calls import HARNESSES
 from haloforge.languages.calls.signature import parse_signature
 from haloforge.languages.calls.values import Call
 from haloforge.schema import Problem, Test
-from haloforge.tasks.language_request import with_question
+from haloforge.tasks.language_request import with_question, without_signature_shown
 from haloforge.verify.extraction.answer_files import fenced
 from haloforge.verify.kinds.base import with_prelude
 
@@ -31,13 +31,10 @@ def ported_problem(
     represent the values in the tests."""
     harness = HARNESSES[language]
     signature = parse_signature(ported.signature)
-    calls = (Call.parse(*test, signature) for test in ported.tests)
-    if reason := harness.unsupported_reason(signature, calls):
+    calls = [Call.parse(*test, signature) for test in ported.tests]
+    if reason := harness.unsupported_reason(signature, calls) or harness.lost_value(calls):
         raise NotPortableError(reason)
     code = problem.reference["python"].replace("\r\n", "\n").strip()
-    # An entry point such as `Solution().twoSum` is a method. The ported tests call a plain
-    # function, so such a reference would not pass them.
-    is_method = "()." in (problem.entry_point or "")
     # If the prompt shows the Python source, the recorded tests are public and the added tests are
     # hidden. Otherwise only the first test is public.
     num_public = ported.num_recorded if prompt == "source" else 1
@@ -51,18 +48,20 @@ def ported_problem(
         starter_code={language: harness.starter_code(signature)},
         judge="calls",
         signature=ported.signature,
+        float_tolerance=problem.float_tolerance,
         # The judge `calls` stores a call's arguments in `stdin`, and its result in `stdout`.
         tests=[Test(stdin=arguments, stdout=result) for arguments, result in ported.tests],
         # At least one test stays hidden from the model.
         num_public_tests=min(num_public, len(ported.tests) - 1),
         # The prelude is code that every solution may rely on, such as imports.
-        reference={} if is_method else {"python": with_prelude(code, problem, "python")},
+        reference={"python": with_prelude(code, problem, "python")},
     )
     name = harness.language.name
     if prompt == "source":
         asked = f"Translate this Python code to {name}.\n\n{fenced(code, 'python')}"
         return port.model_copy(update={"prompt": asked})
     # A problem for a base model has no statement, but a `prefix` of Python code to continue.
+    problem = without_signature_shown(problem)
     task = fenced(problem.prefix, "python") if problem.prefix else problem.prompt
     port = port.model_copy(update={"prompt": task, "messages": problem.messages})
     if language == "python":

@@ -15,8 +15,9 @@ from typing import Any, NamedTuple
 
 from haloforge.data.port import recorder
 from haloforge.errors import ProblemFaultError
-from haloforge.languages.python_parser import parse_expression
+from haloforge.languages.python_parser import parse_expression, parse_module
 from haloforge.schema import UNPARSED, Limits, Outcome, Problem
+from haloforge.verify.converted_calls import matching_entry_point
 from haloforge.verify.extraction.extract import Extracted, names_called
 from haloforge.verify.judges.tests import run_tests
 from haloforge.verify.kinds.base import with_prelude
@@ -55,28 +56,12 @@ class Reference:
     def calls_of_tests(self) -> list[Recorded]:
         """Returns the distinct calls that the problem's tests make. All must call the same
         function."""
-        problem = self._problem
-        tests = problem.test_code or ""
-        names = names_called(tests, problem.entry_point, problem.judge)
-        entry_point = problem.entry_point or ""
-        # Only the entry point is recorded, because the tests may call helpers too. An entry
-        # point such as `Solution().twoSum` is a method.
-        if entry_point in names or "()." in entry_point:
-            names = [entry_point]
-        # Random tests are seeded, so that porting gives the same result every time. Tests with a
-        # `__future__` import are not, because no statement may come before that import.
-        if "random" in tests and "__future__" not in tests:
-            seeded = f"__import__('random').seed(0)\n{tests}"
-            problem = problem.model_copy(update={"test_code": seeded})
-        calls = self._run(problem, f"_haloforge['record_calls'](globals(), {names!r})")
+        calls = self._run_tests()
         if calls is None:
             raise NotPortableError("its reference does not pass its tests")
-        # An unportable call is reported under a special name, with the cause as its result.
+        # An unportable call is reported under a special name, with the reason as its result.
         if unsupported := [call for call in calls if call.function == recorder.UNSUPPORTED]:
-            raise NotPortableError(
-                f"an argument or return value in its tests uses {unsupported[0].result}, which is "
-                "not supported"
-            )
+            raise NotPortableError(unsupported[0].result)
         if not calls:
             raise NotPortableError(
                 "its tests never call the solution, or their values are too large to port"
@@ -86,6 +71,74 @@ class Reference:
         distinct = {repr(call.arguments): call for call in calls}
         return [*distinct.values()]
 
+    def passes_with(self, call: Recorded, result: Any) -> bool:
+        """Returns whether the tests still pass if this call gives another result."""
+        return self._run_tests(replaced={repr(call.arguments): result}) is not None
+
+    def passes_with_keys_reversed(self) -> bool:
+        """Returns whether the tests still pass if returned dictionaries are in reverse order."""
+        return self._run_tests(reverses_keys=True) is not None
+
+    def entry_point_for(self, name: str) -> str:
+        """Returns `name`, or `Solution().name` if the reference has the function as a method."""
+        return matching_entry_point(name, self._code)
+
+    def definition_of(self, function: str) -> ast.FunctionDef | None:
+        """Returns the reference's last definition of a function or a method."""
+        class_name, _, name = function.rpartition("().")
+        body = self._classes().get(class_name, self._statements())
+        found = [each for each in body if isinstance(each, ast.FunctionDef) and each.name == name]
+        return found[-1] if found else None
+
+    def _statements(self) -> list[ast.stmt]:
+        try:
+            return parse_module(self._code).body
+        except UNPARSED:
+            return []
+
+    def _classes(self) -> dict[str, list[ast.stmt]]:
+        return {
+            each.name: each.body for each in self._statements() if isinstance(each, ast.ClassDef)
+        }
+
+    def _tested_names(self) -> list[str]:
+        """Returns the functions whose calls are recorded. `Solution().twoSum` is a method."""
+        problem = self._problem
+        tests = problem.test_code or ""
+        names = names_called(tests, problem.entry_point, problem.judge)
+        entry_point = problem.entry_point or ""
+        classes = self._classes()
+        # Only the entry point is recorded, because the tests may call helpers too.
+        if (entry_point in names and entry_point not in classes) or "()." in entry_point:
+            return [entry_point]
+        if any(map(self.definition_of, names)):
+            return names
+        methods = [
+            f"{name}().{method}"
+            for name in names
+            for method in dict.fromkeys(re.findall(r"\.(\w+)", tests))
+            if name in classes and self.definition_of(f"{name}().{method}")
+        ]
+        for method in methods:
+            constructor = self.definition_of(f"{method.partition('()')[0]}().__init__")
+            if constructor and len(constructor.args.args) > 1:
+                raise NotPortableError("its tests call methods of objects that they construct")
+        return methods or names
+
+    def _run_tests(self, **changes: Any) -> list[Recorded] | None:
+        """Runs the problem's tests. `changes` are passed to the recorder's `record_calls`."""
+        problem = self._problem
+        tests = problem.test_code or ""
+        names = self._tested_names()
+        # Random tests are seeded, so that porting gives the same result every time. Tests with a
+        # `__future__` import are not, because no statement may come before that import.
+        if "random" in tests and "__future__" not in tests:
+            seeded = f"__import__('random').seed(0)\n{tests}"
+            problem = problem.model_copy(update={"test_code": seeded})
+        return self._run(
+            problem, f"_haloforge['record_calls'](globals(), {names!r}, **{changes!r})"
+        )
+
     def results_for(
         self, function: str, recorded: Sequence[Arguments], new: Sequence[Arguments]
     ) -> list[Recorded]:
@@ -93,7 +146,7 @@ class Reference:
         whose result is portable. A result that depends on the order within a set or a dictionary is
         not. `recorded` came from the original tests, and `new` are additional inputs."""
         # The recorder makes these calls itself, so the only test just starts it.
-        arguments_text = f"{function!r}, {[*recorded, *new]!r}, {len(recorded)}"
+        arguments_text = f"{self._code!r}, {function!r}, {[*recorded, *new]!r}, {len(recorded)}"
         starter = (
             f"def haloforge_run(): return _haloforge['run_inputs'](globals(), {arguments_text})"
         )

@@ -2,6 +2,7 @@
 
 import json
 
+import numpy as np
 import pytest
 from click.testing import CliRunner
 
@@ -39,6 +40,11 @@ LEFT_OUT = {
     "the order of a set": ("def f(x): return list(set(x))", "assert f([2, 1]) == [1, 2]"),
     "the same result": ("def f(x): return 1", "assert f(1) == f(2) == 1"),
     "returns nothing": ("def f(x): x.sort()", "assert f([2, 1]) is None"),
+    "any number of arguments": ("def f(*x): return sum(x)", "assert f(1, 2) == 3"),
+    "the order of a dictionary": (
+        "def f(x): return dict(sorted(x.items()))",
+        "assert list(f({'b': 1, 'a': 2})) == ['a', 'b'] and f({}) == {}",
+    ),
 }
 
 
@@ -103,6 +109,84 @@ def test_what_is_left_out_is_counted_by_reason(tmp_path):
         port(jsonl(tmp_path / "b.jsonl", rows[:1]), "--to", "cpp", "--fresh")
     with pytest.raises(InputError, match="--to: tests that call a function cannot be run in bash"):
         port(source, "--to", "bash")
+
+
+def kept(tmp_path, problems, *words):
+    """The ports to Lua of those `problems`, each a reference and its tests, that are kept."""
+    rows = [row(name, code, test_code=tests) for name, (code, tests) in problems.items()]
+    _, output = port(jsonl(tmp_path / "a.jsonl", rows), "--to", "lua", *words)
+    return {each.group: each for each in read_problems(str(output))}
+
+
+def test_no_way_to_make_a_set_puts_its_order_into_the_tests(tmp_path):
+    tests = "assert sorted(f([9, 2, 17])) == [2, 9, 17] and len(f([3, 8])) == 2"
+    sets = (
+        "{n for n in x}",
+        "{*x}",
+        "frozenset(x)",
+        "dict.fromkeys(x).keys() & x",
+        "set(x).copy()",
+    )
+    problems = {each: (f"def f(x): return list({each})", tests) for each in sets}
+    problems["sorted"] = "def f(x): return sorted({*x} | set(x))", tests
+    assert [*kept(tmp_path, problems)] == ["sorted"]
+
+
+def test_a_statement_is_ported_only_if_its_tests_allow_one_result(tmp_path):
+    pair = "def f(n): return [n, n + 1]"
+    third = "def f(n): return n / 3"
+    twice = "def f(n): return 2 * n"
+    problems = {
+        "order": (pair, "assert f(1) == [1, 2]\nassert sorted(f(5)) == [5, 6]"),
+        "tolerance": (third, "assert abs(f(1) - 0.33) < 0.01 and f(3) == 1"),
+        "truth": (twice, "assert f(1) and not f(0)"),
+        "listed": (twice, "assert f(1) == 2\nassert f(4) in (8, 80)"),
+        "tight": (third, "assert abs(f(1) - 1 / 3) < 1e-9 and f(3) == 1"),
+        "wrapped": (pair, "for n in (1, 5):\n    assert tuple(f(n)) == (n, n + 1)"),
+    }
+    assert [*kept(tmp_path, problems, "--prompt", "statement")] == ["tight", "wrapped"]
+
+
+def test_methods_annotations_and_values_that_lua_lacks(tmp_path):
+    method = "class Solution:\n    {}def f({}a, /, b): return a * b"
+    on_object = "assert Solution().f(2, 3) == 6 and Solution().f(4, 5) == 20"
+    problems = {
+        "method": (method.format("", "self, "), on_object),
+        "static": (method.format("@staticmethod\n    ", ""), on_object),
+        "annotated": (
+            "def f(a: list[str], b: str) -> int: return len(a) + b",
+            "assert f([], 1) == 1 and f([], 2) == 2",
+        ),
+        "None": ("def f(a): return len(a)", "assert f([1]) == 1 and f([1, None]) == 2"),
+    }
+    ports = kept(tmp_path, problems)
+    assert {name: each.signature for name, each in ports.items()} == {
+        "method": "def f(a: int, b: int) -> int",
+        "static": "def f(a: int, b: int) -> int",
+        "annotated": "def f(a: list[str], b: int) -> int",
+    }
+
+
+def test_no_new_input_hangs_on_the_rounding_of_floats(tmp_path):
+    near = "def f(a, b, gap): return abs(a - b) < gap"
+    tests = "assert f(1.0, 1.25, 0.3) and not f(2.0, 1.7, 0.05) and f(2.0, 1.95, 0.3)"
+    calls = kept(tmp_path, {"near": (near, tests)})["near"].calls()
+    assert len(calls) == 20
+    for arguments, result in calls:
+        a, b, gap = np.float32(arguments)
+        assert (abs(a - b) < gap) == result
+
+
+def test_a_problem_of_judge_calls_is_ported(tmp_path):
+    tests = [{"input": [1, 2], "output": 3}, {"input": [2, 2], "output": 4}]
+    fields = {"language": "python", "signature": "def add(a: int, b: int) -> int", "tests": tests}
+    rows = [row("right", "def add(x, y): return x + y", **fields)]
+    rows.append(row("wrong", "def add(x, y): return x * y", **fields))
+    source = jsonl(tmp_path / "a.jsonl", rows)
+    summary, output = port(source, "--to", "go", "--prompt", "statement")
+    assert summary["left_out"] == {"its reference does not pass its tests": ["wrong"]}
+    [problem] = read_problems(str(output))
+    assert problem.calls() == [([1, 2], 3), ([2, 2], 4)] and "def add" not in problem.prompt
 
 
 def test_a_stopped_command_resumes(tmp_path, monkeypatch):
