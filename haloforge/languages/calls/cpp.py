@@ -150,7 +150,7 @@ int main() {
 """
 _MACRO = re.compile(r"^[ \t]*#[ \t]*define[ \t]+([A-Za-z]\w*)", re.M)
 # Matches code that is written for LeetCode, where `using namespace std` goes without saying.
-_ASSUMES_STD = re.compile(r"\bclass Solution\s*\{|(?<![\w:<])(?:vector<|string[ &]+\w+[(,)])")
+_ASSUMES_STD = re.compile(r"\bclass Solution\s*\{|(?<![\w:<])(?:vector<|string[ &]+\w+[()])")
 
 
 class CppHarness(Harness):

@@ -16,10 +16,12 @@ _PUNCTUATION = re.compile(r"->|=>|[(\[{<>}\]),]")
 _REST_OF_HEAD = re.compile(r"(?:(?:interface|struct)\s*\{\}|[^{;\n]){0,300}")
 # Matches the end of a result type, as opposed to an operator or a keyword before a call.
 _END_OF_TYPE = re.compile(
-    r"(?:\w|[\w>\]] ?[>\]&*?)]{1,4})(?<!\breturn)(?<!\bnew)(?<!\belse)(?<!&&)\Z"
+    r"(?:\w|[\w>\[\]] ?[>\]&*?)]{1,4})(?<!\breturn)(?<!\bnew)(?<!\belse)(?<!&&)\Z"
 )
 # Matches a parameter with a type and a name, such as `long n` or `const vector<int>& items`.
-_TYPED_PARAMETER = re.compile(r"[A-Za-z@(\[][^=]*?[\w>\])?.][\s&*]+[A-Za-z_@]\w*[\s\[\]]*(?:=.*)?")
+_TYPED_PARAMETER = re.compile(
+    r"(?=[A-Za-z@(\[])[^=]*?[\w>\])?.][\s&*]+[A-Za-z_@]\w*[\s\[\]]*(?:=.*)?"
+)
 
 
 class Declaration(NamedTuple):

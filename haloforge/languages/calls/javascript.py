@@ -106,7 +106,8 @@ class JavaScriptHarness(Harness):
     declaration = "const {name} = {value};"
     # This matches a function, a variable that is given a function, or a method.
     declares = (
-        r"(?:\bfunction\s+|(?=\w+\s*=\s*(?:async\s*)?(?:function\b|\([^()]{0,500}\)[^=;\n]{0,200}=>))"
+        r"(?:\bfunction\s+"
+        r"|\b(?=\w+\s*=\s*(?:async\s*)?(?:function\b|\([^()]{0,500}\)[^=;\n]{0,200}=>))"
         r"|(?<![\w.])(?=\w+\s*\([^()]{0,500}\)\s*(?::[^;=\n]{1,200})?\{))"
         r"NAME\s*(?:=\s*(?:async\s*)?(?:function\b\s*\w*)?)?(?:<[^()]{1,200}>)?\s*\("
     )

@@ -95,7 +95,7 @@ class LuaHarness(Harness):
     main = _MAIN
     declaration = "local {name} = {value};"
     declares = (
-        r"(?:\bfunction\s+(?:[\w.]{1,100}[.:])?|(?=\w+\s*=\s*function\b))"
+        r"(?:\bfunction\s+(?:[\w.]{1,100}[.:])?|\b(?=\w+\s*=\s*function\b))"
         r"NAME\s*(?:=\s*function\s*)?\("
     )
     # These words cannot name the function or a parameter, and get an underscore appended.

@@ -56,6 +56,15 @@ _OTHER_WORDS = """
 """
 _KINDS = dict.fromkeys(_LISTS.split(), "list") | dict.fromkeys(_DICTIONARIES.split(), "dict")
 _KNOWN = {*_KINDS, *_OTHER_WORDS.split()}.union(*_SCALARS.values())
+# These match a type that has a value for None.
+_CAN_BE_NONE = {
+    "rust": "Option",
+    "cpp": "optional",
+    "go": r"[*\[]",
+    "java": r"[A-Z\[]",
+    "csharp": r"[A-Z\[?]|string",
+    "typescript": "",
+}
 _ANY_TYPE = {"any", "unknown", "auto", "impl", "interface", "object", "Object"}
 _ALIAS = re.compile(r"\btypedef\b|#\s*define\b|\busing\s+\w+\s*=|\btype\s+\w+(?!\w|\s+struct)")
 _GENERIC = re.compile(r"\btemplate\s*<|(?:^|\s)<\w")
@@ -154,6 +163,8 @@ def _type_mismatch(text: str, type_: Type, values: Sequence[Any], language: str)
     has_scalars = all(_SCALARS[kind].intersection(words) for kind in wanted.keys() & _SCALARS)
     if not (has_shape and has_scalars):
         return f"`{text.strip()}` is not `{type_}`"
+    if None in values and not re.search(_CAN_BE_NONE[language], text):
+        return f"`{text.strip()}` cannot hold None from the tests"
     for value in scalars_in(values):
         if not _holds(words, value, language):
             return f"`{text.strip()}` cannot hold {value!r:.40} from the tests"

@@ -12,14 +12,16 @@ _FUTURE_IMPORT = re.compile(r"^from __future__ import\s*(?:\([^()]*\)|[^\n]*)\n"
 
 
 def given_by(problem: Problem, language: str) -> Given:
-    """Returns the code that a completion in `language` continues, and the problem's question."""
-    if problem.prefix is not None:
-        return Given(start=problem.prefix)
+    """Returns the code that a completion in `language` continues, and the problem's question. Both
+    come with the prelude, whose imports are not the model's either."""
+    prelude = [problem.prelude] if problem.prelude else []
     start = problem.starter_code.get(language, "")
-    if problem.answer_start is not None:
+    if problem.prefix is not None:
+        start = problem.prefix
+    elif problem.answer_start is not None:
         start = re.sub(r"(?s)\A.*```\w*\n", "", problem.answer_start)
     asked = (turn["content"] for turn in problem.turns() if turn["role"] != "assistant")
-    return Given(start, "\n".join(asked))
+    return Given(start and "\n".join([*prelude, start]), "\n".join([*prelude, *asked]))
 
 
 def go_prelude(code: str, problem: Problem) -> str:

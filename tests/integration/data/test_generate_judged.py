@@ -141,7 +141,7 @@ PROGRAMS = {
         "fn main() { assert_eq!(2, 2); }",
     ),
     "go": (
-        'package main\nimport (\n"fmt"\n"testing"\n)\nfunc f(x int) int { return x + 1 }',
+        "package main\nfunc f(x int) int { return x + 1 }",
         'func TestF(t *testing.T) { if f(1) != 2 { t.Fatal("f") } }',
         'func TestF(t *testing.T) { if 1 == 2 { t.Fatal("f") } }',
     ),

@@ -42,7 +42,8 @@ RIGHT = {
         PICK,
         "use std::collections::BTreeMap;\nstruct Solution;\nimpl Solution {\n"
         "  pub fn pick(&self, grid: &Vec<Vec<char>>, at: (usize, usize),\n"
-        "      extra: &BTreeMap<&str, i32>) -> Vec<char> { vec![grid[at.0][at.1]; extra.len()] }\n}",
+        "      extra: &BTreeMap<&str, i32>) -> Vec<char> {\n"
+        "    vec![grid[at.0][at.1]; extra.len()] }\n}",
     ),
     "rust f32": (THIRD, "mod a { pub fn third(x: f32) -> f32 { x / 3.0 } }"),
     "cpp method": (
@@ -67,7 +68,8 @@ RIGHT = {
     "go narrow": (
         PICK,
         "package main\ntype Solution struct{}\n"
-        "func (s *Solution) Pick(grid [][]byte, at [2]int32, extra map[string]uint) (all []byte) {\n"
+        "func (s *Solution) Pick(grid [][]byte, at [2]int32,\n"
+        "\textra map[string]uint) (all []byte) {\n"
         "\tfor range extra { all = append(all, grid[at[0]][at[1]]) }\n\treturn\n}",
     ),
     "go error": (CLOCK, "func clock(m int64) (int64, int64, error) { return m / 60, m % 60, nil }"),

@@ -72,6 +72,8 @@ def test_a_signature_in_another_language_or_a_starter_without_one_hides_nothing(
         ("java", "class Solution {\n  public int sumOdd(final int xs[]) {", ""),
         ("java", "class Solution {\n  public int sumOdd(int[][] xs) {", "is not `list"),
         ("java", "class Solution {\n  public String sumOdd(int[] xs) {", "is not `int`"),
+        ("java", "class Solution {\n  public int[] sumOdd(int[] xs) {", "is not `int`"),
+        ("java", "class Solution {\n  public <T> int sumOdd(T xs) {", ""),
         ("csharp", "class Solution {\n  public int SumOdd(IList<int> xs) {", ""),
         ("csharp", "class Solution {\n  public void SumOdd(int[] xs) {", "returns nothing"),
         ("go", "func sumOdd(xs ...int32) (sum int, err error) {", ""),
@@ -103,6 +105,12 @@ def test_a_generated_starter_is_accepted_after_a_change(language):
     starter = HARNESSES[language].starter_code(parse_signature(signature))
     comment = {"python": "#", "lua": "--"}.get(language, "//")
     assert problem_of(row | {"starter_code": f"{comment} Hello.\n{starter}"}).judge == "calls"
+
+
+def test_a_starter_must_be_able_to_take_none(tmp_path):
+    row = {"signature": "def f(n: int | None) -> int", "tests": [{"input": [None], "output": 1}]}
+    with pytest.raises(InputError, match="`i32` cannot hold None"):
+        read(tmp_path, language="rust", starter_code="fn f(n: i32) -> i32 {", **row)
 
 
 def test_lua_refuses_none_in_a_list(tmp_path):
