@@ -106,7 +106,7 @@ def _changed(value: Any, arguments: list[Any]) -> Iterator[Any]:
             yield from (value[::-1], words, value.swapcase(), f"{value} ", value[:-1])
         case list() | tuple() if value:
             kind = type(value)
-            yield from (value[::-1], value[1:] + value[:1], value + value[-1:])
+            yield from (value[::-1], kind([*value[1:], value[0]]), kind([*value, value[-1]]))
             # The first, the last and the longest item each get their likeliest two changes.
             longest = max(range(len(value)), key=lambda index: len(repr(value[index])))
             for index in dict.fromkeys((longest, 0, len(value) - 1)):

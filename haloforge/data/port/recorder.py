@@ -176,7 +176,7 @@ def _call(solution: dict[str, Any], name: str, arguments: dict[str, Any], max_li
     values = copy.deepcopy(arguments)
     if values.keys() - signature.parameters.keys():  # A problem's signature may use other names.
         values = dict(zip(signature.parameters, values.values()))  # noqa: B905
-    bound = inspect.BoundArguments(signature, values)  # type: ignore[arg-type]
+    bound = inspect.BoundArguments(signature, values)
     args, kwargs = bound.args, bound.kwargs
     if not max_lines:
         return function(*args, **kwargs)

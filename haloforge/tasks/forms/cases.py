@@ -215,7 +215,8 @@ def _typed_call(case: Case, signature: Signature) -> Call:
             restored = [*map(_as_before_table, each, signature.parameter_types)]
             restored += each[len(restored) :]
             return Call.of(restored, _as_before_table(result, signature.result), signature)
-    return Call.of(*readings[-1], signature)  # This raises the error.
+    arguments, expected = readings[-1]
+    return Call.of(arguments, expected, signature)  # This raises the error.
 
 
 def _arguments_by_name(given: Any, signature: Signature) -> list[list[Any]]:
