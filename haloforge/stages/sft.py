@@ -29,7 +29,7 @@ from haloforge.runtime.session import Session
 from haloforge.schema import Message, digest, digest_of
 from haloforge.store.layout import FINAL
 from haloforge.store.run import identity_of, open_run, stored_identity
-from haloforge.tasks import format_5
+from haloforge.tasks import format_5, format_6
 from haloforge.tasks.chat import ensure_template
 from haloforge.tasks.encoding import encode_example
 from haloforge.tasks.sft import common_system, digests_of, hold_out, read_sft
@@ -214,7 +214,8 @@ def inputs_of(settings: Settings, output: Path) -> Inputs:
         # As a decorator, `reading()` applies the rules of release 0.5.0 to each call.
         read_as_earlier = format_5.reading()(read_inputs)
         earlier = (read_as_earlier(settings, **options) for options in earlier_options)
-        for rows, held_out, training in chain([inputs], earlier):
+        in_format_6 = map(format_6.reading()(read_inputs), [settings])
+        for rows, held_out, training in chain([inputs], in_format_6, earlier):
             if stored_digests == (digest_of(rows), digest_of(held_out)):
                 return rows, held_out, training
     return inputs

@@ -9,6 +9,7 @@ different experiments are never pooled.
 import json
 import os
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -34,7 +35,7 @@ from haloforge.stages.preflight import may_resume
 from haloforge.store.outputs import Outputs, archive, is_free, never_replaceable
 from haloforge.store.remote import run_folder
 from haloforge.store.run import identity_of, peek_record
-from haloforge.tasks import format_5
+from haloforge.tasks import format_5, format_6
 from haloforge.tasks.benchmark_problems import extra_settings, problems_to_measure
 from haloforge.tasks.language_request import as_format_3
 from haloforge.tasks.problems import Choice, as_released, choose_problems, prompts_digest
@@ -345,6 +346,8 @@ def _is_digest_of(made_with: str, settings: Settings) -> bool:
     # A data file that is now refused is read by the rules of release 0.5.0, as in `study`.
     with format_5.resuming(has_begun=True):
         is_current = made_with == _settings_digest(settings)
+    with suppress(InputError), format_6.reading():
+        is_current = is_current or made_with == _settings_digest(settings)
     return is_current or _is_earlier_digest(made_with, settings)
 
 

@@ -20,7 +20,12 @@ from haloforge.files.streams import read_objects
 from haloforge.schema import SAMPLE_SCHEMA, Problem, digest
 from haloforge.schema.sample import EndReason
 from haloforge.store.shards import sample_shards
-from haloforge.tasks.attachments import foreign_columns, implied_judge, typed_signature
+from haloforge.tasks.attachments import (
+    foreign_columns,
+    given_code_fields,
+    implied_judge,
+    typed_signature,
+)
 from haloforge.tasks.forms.cases import has_native_test_format
 from haloforge.tasks.forms.fields import judge_in
 from haloforge.tasks.keys import encodable
@@ -241,7 +246,7 @@ def _stored_sample(
 
 def _problem_fields(row: dict[str, Any], place: str) -> dict[str, Any]:
     """Returns the fields that a judge needs from a row that carries its own problem."""
-    fields = {name: row[name] for name in JUDGED & row.keys()}
+    fields = {name: row[name] for name in JUDGED & row.keys()} | given_code_fields(row)
     if judge_named(implied_judge(row)).has_files and row.get("reference"):
         # The judges with a project or a database read the reference.
         fields["reference"] = row["reference"]

@@ -13,7 +13,7 @@ from haloforge.files.stored import rows_in
 from haloforge.files.versions import FileVersion
 from haloforge.schema import Message, asked_turns, digest
 from haloforge.store.storage import local_path
-from haloforge.tasks import format_5
+from haloforge.tasks import format_5, format_6
 from haloforge.tasks.conversations import turns_column, without_beside
 from haloforge.tasks.demonstrations import NoAnswerError as NoAnswerError
 from haloforge.tasks.demonstrations import check_messages as check_messages
@@ -97,6 +97,7 @@ def read_sft(
         format_3=format_3,
         format_4=format_4 or format_3,
         is_format_5=is_older_format or format_5.is_active(),
+        is_format_6=is_older_format or format_6.is_active(),
         sql=sql,
     )
     if limit is not None:
@@ -118,6 +119,7 @@ def _conversations(
     format_3: bool,
     format_4: bool,
     is_format_5: bool,
+    is_format_6: bool,
     sql: SqlSettings,
 ) -> Sequence[list[Message]]:
     """Checks every row of the file, and returns a lazy view of the usable conversations.
@@ -129,6 +131,7 @@ def _conversations(
 
     # Rows are read lazily, so the rules for reading them are selected anew for each row.
     @format_5.reading(is_format_5)
+    @format_6.reading(is_format_6)
     def read(index: int) -> list[Message] | LeftOut:
         """Returns the conversation in one row, or the reason why the row is left out."""
         row = file_rows[index]

@@ -5,8 +5,11 @@ import pytest
 
 from haloforge.config import Settings
 from haloforge.errors import InputError
+from haloforge.schema import digest_of
+from haloforge.stages import sft
 from haloforge.tasks import format_5
 from haloforge.tasks.problems import choose_problems, prompts_digest, read_problems
+from haloforge.tasks.samples import read_samples
 from tests.support.runs import jsonl
 
 ROW = {"prompt": "Halve.", "signature": "def half_of(x: float) -> float", "language": "java"}
@@ -48,3 +51,18 @@ def test_a_run_gets_the_problems_that_it_began_with(name, tmp_path):
             assert prompts_digest(read_problems(source)) == DIGESTS[name]
     else:
         assert prompts_digest(read_problems(source)) != DIGESTS[name]
+
+
+def test_sft_gets_the_conversations_that_it_began_with(tmp_path, monkeypatch):
+    named = {"prompt": "Go.", "test_code": "assert f(None)", "reference": {"python": "f = str"}}
+    rows = jsonl(tmp_path / "rows.jsonl", [ROW | {"reference": "class A {}"}, named])
+    settings = Settings(sft={"data": str(rows)})
+    assert digest_of(sft.read_inputs(settings)[0]) != "e01797c467335c5e"
+    monkeypatch.setattr(sft, "stored_identity", lambda _: {"data": "e01797c467335c5e"})
+    assert digest_of(sft.inputs_of(settings, tmp_path)[0]) == "e01797c467335c5e"
+
+
+def test_a_samples_row_keeps_its_starter(tmp_path):
+    row = ROW | {"starter_code": "class A {\n  double halfOf(double x) {", "completion": ""}
+    [sample] = read_samples(jsonl(tmp_path / "rows.jsonl", [row]), None)
+    assert "halfOf" in sample["problem"]
