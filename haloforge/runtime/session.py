@@ -304,7 +304,8 @@ class Session(BaseSession):
         pool.stop()
         self._pool = None
         self._trainers_persist = False
-        self._use_placement(self.placement.taking_turns())
+        if self._placement is not None:
+            self._use_placement(self._placement.taking_turns())
 
     def _use_placement(self, placement: Placement) -> None:
         """Changes whether colocated engines and trainers stay or take turns."""

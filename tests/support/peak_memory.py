@@ -12,7 +12,7 @@ from torch.utils._python_dispatch import TorchDispatchMode
 from torch.utils._pytree import tree_leaves
 from transformers import AutoModelForCausalLM, masking_utils
 
-from haloforge.train import output_layer
+from haloforge.train import attention, output_layer
 from haloforge.train.attention import BLOCK_TOKENS
 from haloforge.train.batching import FlatBatch
 from haloforge.train.loss import _micro_batch
@@ -95,8 +95,11 @@ def peak_bytes(config, settings, sequences, teacher_config=None, prompt=None):
         stack.enter_context(patch.object(output_layer, "_measure_transform", transform))
         stack.enter_context(patch("torch.nn.functional.dropout", _cuda_dropout))
         if all(len(sequence) == 1 for sequence in sequences):
-            for name in ("find_packed_sequence_indices", "is_tracing"):
-                stack.enter_context(patch.object(masking_utils, name, lambda *_: None))
+            for owner, name in (
+                (attention, "find_packed_sequence_indices"),
+                (masking_utils, "is_tracing"),
+            ):
+                stack.enter_context(patch.object(owner, name, lambda *_: None))
         stack.enter_context(FakeTensorMode(allow_non_fake_inputs=True))
         weights = _make_fake(model) + (_make_fake(teacher.requires_grad_(False)) if teacher else [])
         with Allocations(weights) as memory:

@@ -7,6 +7,7 @@ import pytest
 from haloforge.languages.go import GO
 from haloforge.schema import Problem
 from haloforge.verify.answers import program_of
+from haloforge.verify.converted_calls import adjusted_for
 from haloforge.verify.extraction.official import last_fenced, longest_parsed, sanitized
 
 GO_ANSWER = 'package f\n\nimport (\n\t"fmt"\n\t"testing"\n)\n\nfunc f(s string) []string { '
@@ -82,8 +83,11 @@ def test_hostile_text_takes_no_time(text):
 
 def test_an_official_go_answer_has_its_own_imports():
     tests = "func TestF(t *testing.T) { f(fmt.Sprint(1)) }"
-    assert GO.with_tests and GO.with_tests_official
-    assert 'import "strings"' in GO.with_tests(GO_ANSWER, tests, "1")
+    prefix = GO_ANSWER.partition("return")[0]
+    own = Problem(problem_id="p", prefix=prefix, language="go", judge="program", test_code=tests)
+    official = own.model_copy(update={"extraction": "multipl-e"})
+    assert 'import "strings"' in adjusted_for(own, GO_ANSWER).prelude  # it had no place for that
+    assert adjusted_for(official, GO_ANSWER).prelude is None
     assert 'import "strings"' not in GO.with_tests_official(GO_ANSWER, tests, "1")
 
 
