@@ -173,4 +173,4 @@ def test_a_pipeline_of_the_sixth_release_resumes(tmp_path, here):
     assert done.returncode == 0, done.stderr
     assert before.items() <= (digests(run / "sft") | digests(run / "raft")).items()
     assert dropout_of(run / "raft/cycle_2_final") == 0.05
-    assert [*json.loads((run / "summary.json").read_text())["models"]] == ["base", "sft", "raft"]
+    assert [*json.loads((run / "summary.json").read_text())["samples"]] == ["base", "sft", "raft"]
