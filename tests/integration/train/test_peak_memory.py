@@ -13,9 +13,10 @@ SMALL, DEFAULT, LARGE = (shipped()[f"Qwen/Qwen2.5-Coder-{size}B"] for size in (0
 QWEN3 = shipped()["Qwen/Qwen3-4B-Instruct-2507"]
 GEMMA = {"model_type": "gemma3_text", "final_logit_softcapping": 30.0}
 KEEP, RECOMPUTE = ({"gradient_checkpointing": each} for each in (False, True))
-RECIPE = {"lora": {"rank": 32, "dropout": 0}}
+RECIPE = {"lora": {"rank": 32}}
 CASES = {
     "0.5B": (SMALL, KEEP, [[1024, 1024]] * 2, None),
+    "0.5B, dropout": (SMALL, KEEP | {"lora": {"dropout": 0.05}}, [[1024, 1024]] * 2, None),
     "0.5B, checkpointed": (SMALL, RECOMPUTE, [[2048, 2048]], None),
     "0.5B, fp32": (SMALL, KEEP | {"dtype": "fp32"}, [[1024, 1024]], None),
     "0.5B, all weights": (SMALL, RECOMPUTE | {"use_lora": False}, [[2048, 2048]] * 2, None),
@@ -26,7 +27,7 @@ CASES = {
     "32B": (LARGE, RECOMPUTE, [[4096, 4096]] * 2, None),
     "recipe, longest row": (QWEN3, RECOMPUTE | RECIPE, [[32768]], None),
     "recipe, packed": (QWEN3, RECOMPUTE | RECIPE, [[8192, 8192]], None),
-    "Qwen3 without dropout": (QWEN3, KEEP | RECIPE, [[2048, 2048]] * 2, None),
+    "Qwen3": (QWEN3, KEEP | RECIPE, [[2048, 2048]] * 2, None),
     "Llama, one row": ({"model_type": "llama"}, KEEP, [[2048]], None),
     "eager attention": ({"model_type": "gemma2"}, RECOMPUTE, [[8192]], None),
     "eager attention, kept": ({"model_type": "gemma2"}, KEEP, [[2048, 2048]], None),
