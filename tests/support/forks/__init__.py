@@ -20,7 +20,12 @@ def fork_server():
     """Yields the environment variables with which a Ray node gets its workers from the servers."""
     with TemporaryDirectory(dir="/tmp") as folder:
         search = filter(None, [str(HERE / "client"), os.environ.get("PYTHONPATH")])
-        yield {"FORK_FOLDER": folder, "PYTHONPATH": os.pathsep.join(search)}
+        yield {
+            "FORK_FOLDER": folder,
+            "PYTHONPATH": os.pathsep.join(search),
+            # The first worker waits for the imports. If Ray gives up on it, `ray.init` hangs.
+            "RAY_worker_register_timeout_seconds": "300",
+        }
 
 
 def forks_of(process):
