@@ -15,9 +15,9 @@ from haloforge.benchmark.results import (
     ProblemCounts,
     Result,
     faults_of,
+    on_common_problems,
     read_result,
     trained_on_in,
-    without_faulty_problems,
 )
 from haloforge.console.names import at_fault, seen_in_training
 from haloforge.errors import InputError
@@ -114,7 +114,7 @@ def with_short_names(comparison: Comparison) -> Comparison:
 def compare(results: Mapping[str, Result]) -> Comparison:
     """Compares each result to the first, leaving out problems with faulty tests. Raises InputError
     if there are fewer than two results, or if a result has no problem in common with the first."""
-    results = without_faulty_problems(results)
+    results = on_common_problems(results)
     (reference_name, reference), *others = results.items()
     if not others:
         raise InputError(

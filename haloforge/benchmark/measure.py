@@ -29,8 +29,8 @@ from haloforge.benchmark.results import (
     Result,
     Throughput,
     leaving_out,
+    on_common_problems,
     read_result,
-    without_faulty_problems,
 )
 from haloforge.benchmark.scoring import benchmark_sampling, score
 from haloforge.benchmark.served import (
@@ -51,7 +51,11 @@ from haloforge.model.trained_on import trained_on
 from haloforge.observe.environment import environment
 from haloforge.rollout.settings import Sampling
 from haloforge.runtime.default_model import FORMER_GPU_DEFAULT
-from haloforge.runtime.prompts import other_sql_prompts, prompt_lengths, require_context
+from haloforge.runtime.prompts import (
+    prompt_lengths,
+    require_context,
+    require_sql_prompts_as_trained,
+)
 from haloforge.runtime.readiness import check_judges
 from haloforge.runtime.sampling.engine_source import generate_and_judge
 from haloforge.runtime.sampling.repairs import repair_and_judge
@@ -120,6 +124,7 @@ def benchmark(
         # Before a new run begins, check that the prompts fit into the model's context.
         lengths = prompt_lengths(session, policy, problems)
         require_context(session, policy, lengths, sampling, has_begun=False)
+        require_sql_prompts_as_trained(policy, problems, settings.sql)
     check_judges(session, problems)
     run_id = open_run(output, identity, fresh, noted)
     save_settings(given, output)
@@ -209,9 +214,6 @@ def _report_problems(
             f"{plural(len(problems), 'problem')}, prompt style {suite['prompt_style']}, protocol "
             f"{settings.benchmark.protocol}"
         )
-    # Warn if the model was trained on SQL prompts in another format.
-    if warning := other_sql_prompts(policy, problems, settings.sql):
-        session.report.warn(f"{title}: warning: {warning}")
 
 
 def _sample_and_judge(session: Session, job: SamplingJob, settings: Settings) -> None:
@@ -288,27 +290,25 @@ def _trained_problems(session: Session, policy: Policy, problems: Sequence[Probl
 def _left_out_as_trained(
     session: Session, policy: Policy, measured: Measured, title: str
 ) -> list[str]:
-    """Returns the ids of a suite's problems that the policy was trained on, which do not count.
-    Raises InputError if no others remain.
+    """Returns the ids of the problems that the policy was trained on, which do not count.
 
-    The user's own problems all count, since a model may be measured on its training set on purpose.
+    If no others remain, a suite raises InputError. The user's own problems then all count, since a
+    model may be measured on its training set on purpose.
     """
     trained = _trained_problems(session, policy, measured.problems)
     if not trained:
         return []
-    if measured.suite is None:
+    if len(trained) == len(measured.problems):
+        if measured.suite is not None:
+            raise InputError(
+                f"{title}: the model was trained on all of these problems of "
+                f"{measured.suite['title']}, so it has no fair score on them; use another suite"
+            )
         session.report.warn(
-            f"{title}: warning: the model was trained on {len(trained)} of these "
-            f"{plural(len(measured.problems), 'problem')}, such as '{trained[0]}', so the result "
-            "overstates what it can do on new ones; for a fair score, use problems that it was not "
-            "trained on"
+            f"{title}: warning: the model was trained on all of these problems, so this is its "
+            "score on its training set"
         )
         return []
-    if len(trained) == len(measured.problems):
-        raise InputError(
-            f"{title}: the model was trained on all of these problems of "
-            f"{measured.suite['title']}, so it has no fair score on them; use another suite"
-        )
     session.report.say(f"{title}: left out of all measures: {seen_in_training(trained)}")
     return trained
 
@@ -370,7 +370,7 @@ def benchmark_all(
         name: benchmark(session, named[name], folders[name], fresh, settings, like=begun)
         for name in order
     }
-    return without_faulty_problems({name: results[name] for name in folders})
+    return on_common_problems({name: results[name] for name in folders})
 
 
 def output_folders(

@@ -117,7 +117,7 @@ class MeasureSettings(Row):
     top_p: float
     top_k: int = 0
     max_tokens: int
-    # Whether sampling stopped at the end of the first code block.
+    # Whether sampling stopped after the code block with the answer.
     stop_at_fence: bool
     logprobs: bool
     thinking_tokens: int | None = None
@@ -179,7 +179,7 @@ class Result(Row):
     - `infra_errors` counts the samples that could not be judged. If there are any, the result is
       incomplete.
     - `at_fault` holds the ids of the problems with faulty tests, which are left out.
-    - `trained_on` holds the ids of a suite's problems that are left out because the model, or one
+    - `trained_on` holds the ids of the problems that are left out because the model, or one
       that it is compared with, was trained on them.
     - `policy_check` says how well the engines reproduced the trained policy.
     - `coverage` holds pass@1 over all tasks, if some tasks could not be judged.
@@ -423,7 +423,7 @@ def trained_on_in(results: Iterable[Result]) -> list[str]:
     return sorted({problem for result in results for problem in result.trained_on})
 
 
-def without_faulty_problems(results: Mapping[_Name, Result]) -> dict[_Name, Result]:
+def on_common_problems(results: Mapping[_Name, Result]) -> dict[_Name, Result]:
     """Returns the results without the problems that any of them leaves out, because their tests are
     faulty or its model was trained on them.
 

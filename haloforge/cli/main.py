@@ -8,6 +8,7 @@ import errno
 import logging
 import os
 import platform
+import re
 import signal
 import sys
 import threading
@@ -205,6 +206,9 @@ def _as_expected_error(error: Exception) -> HaloforgeError | None:
         return error
     if isinstance(error, ModuleNotFoundError) and not str(error.name).startswith("haloforge"):
         return ResourceError(f"{error.name} is not installed; run `halo-forge setup`")
+    # Libraries in Rust, such as tokenizers and safetensors, have no class for the system's errors.
+    if number := re.search(r"\(os error (\d+)\)", str(error)):
+        error = OSError(int(number[1]), os.strerror(int(number[1])))
     if isinstance(error, OSError):
         reason = error.strerror or first_line(error)
         message = f"{error.filename}: {reason}" if error.filename else reason

@@ -114,15 +114,13 @@ def merge(
 @click.option("--output", required=True, type=FILE, help="The GGUF file to write.")
 @click.option(
     "--quantization",
-    default="F16",
-    show_default=True,
-    help="The type of the weights: F16, Q8_0 or, if llama-quantize is installed, any of its "
-    "types, such as Q4_K_M.",
+    help="The type of the weights: F32, F16, Q8_0 or, if llama-quantize is installed, any of its "
+    "types, such as Q4_K_M. The default is F16, or F32 if F16 would lose much of the training.",
 )
 @json_option
 @fresh_option
 def export(
-    model: str, form: str, output: Path, quantization: str, as_json: bool, fresh: bool
+    model: str, form: str, output: Path, quantization: str | None, as_json: bool, fresh: bool
 ) -> None:
     """Exports a model as a GGUF file for llama.cpp or Ollama.
 
@@ -146,7 +144,8 @@ def export(
     from haloforge.export.export import export_gguf
 
     for_ollama = form == "ollama"
-    done = export_gguf(policy, output, quantization.upper(), for_ollama, fresh, Report())
+    quantization = quantization and quantization.upper()
+    done = export_gguf(policy, output, quantization, for_ollama, fresh, Report())
     show(as_json, lambda: asdict(done), lambda: "\n".join(map(str, done.files)))
 
 

@@ -27,6 +27,7 @@ from haloforge.system.process import less_garbage_collection
 
 if TYPE_CHECKING:
     from haloforge.config import Settings
+    from haloforge.raft.weak_problems import Sifted
     from haloforge.schema import Problem
 
 
@@ -141,8 +142,9 @@ def train(fresh: bool, dry_run: bool, as_json: bool, **options: Any) -> None:
     from haloforge.stages.preflight import check_raft
     from haloforge.store.storage import require_persistent_output
 
-    # This validates the inputs before Ray starts, and returns the number of training problems.
-    problems = check_raft(settings)
+    # This validates the inputs before Ray starts.
+    sifted = check_raft(settings)
+    problems = len(sifted.problems)
     config = settings.raft
     plan = {
         "model": config.checkpoint or settings.model or _describe_default_model(config.output),
@@ -153,7 +155,7 @@ def train(fresh: bool, dry_run: bool, as_json: bool, **options: Any) -> None:
         "output": config.output,
     }
     if dry_run:
-        _show_dry_run(settings, plan, as_json)
+        _show_dry_run(settings, sifted, plan, as_json)
         return
     # A user on a terminal must confirm the plan if no --prompts, --config or --set was given.
     if not confirm_start(options, "raft__prompts", plan):
@@ -182,25 +184,22 @@ def train(fresh: bool, dry_run: bool, as_json: bool, **options: Any) -> None:
     show(as_json, lambda: raft_tree(policy), lambda: "\n".join(filter(None, lines)))
 
 
-def _show_dry_run(settings: "Settings", plan: dict[str, Any], as_json: bool) -> None:
+def _show_dry_run(
+    settings: "Settings", sifted: "Sifted", plan: dict[str, Any], as_json: bool
+) -> None:
     """Prints the plan, the first problem as the model sees it, and warnings about the problems."""
     from haloforge.cli.render.rows import print_row
-    from haloforge.stages.preflight import may_resume
-    from haloforge.tasks import format_5
-    from haloforge.tasks.problems import choose_problems, untested_warning
+    from haloforge.tasks.problems import untested_warning
     from haloforge.tasks.visible_tests import visible_warning
 
-    # A run that release 0.5.0 began may have a file of problems that today's rules refuse. If the
-    # run may be resumed, `format_5.resuming` lets that file be read by the rules of that release.
-    with format_5.resuming(may_resume(settings.raft.output)):
-        problems = choose_problems(settings.raft, settings.language).problems
+    problems = sifted.problems
     untested = sum(not settings.verify.is_tested(problem) for problem in problems)
     first = _as_prompted(problems[0], settings)
 
     def text() -> str:
         print_row(standard_output(), "the first problem, as the model sees it", first)
         warnings = [untested_warning(untested, plan["problems"]), visible_warning(problems)]
-        return "\n".join(filter(None, [plan_text(plan), *warnings]))
+        return "\n".join(filter(None, [plan_text(plan), sifted.left_out, *warnings]))
 
     show(as_json, lambda: {**plan, "untested": untested, "first": first}, text)
 

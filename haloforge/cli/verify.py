@@ -17,6 +17,7 @@ from haloforge.cli.options import (
 from haloforge.cli.starting import judging_session
 from haloforge.console.names import plural
 from haloforge.console.output import json_option, show, to_stderr
+from haloforge.errors import InputError
 
 if TYPE_CHECKING:
     from haloforge.config import Settings
@@ -101,12 +102,11 @@ def _verify_samples(
     report = Report()
     if rescoring.found.unused:
         report.say(f"{source}: fields not used: {', '.join(sorted(rescoring.found.unused))}")
-    if rescoring.found.chat_answers:
-        report.say(
+    if 2 * rescoring.found.chat_answers > rescoring.found.rows and not rescoring.complete:
+        raise InputError(
             f"{source}: {rescoring.found.chat_answers} of {rescoring.found.rows} completions have "
             "a code fence, as chat answers do, but their problems expect a continuation of the "
-            "prompt's code, so they will probably not compile; store only the code that follows "
-            "the prompt"
+            "prompt's code; store only the code that follows the prompt"
         )
     if not rescoring.tested:
         report.say(f"{source}: no problem has tests, so only compilation is checked")

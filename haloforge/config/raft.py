@@ -175,6 +175,9 @@ class RaftSettings(Section):
     """Leave out problems whose prompt leaves no room for a full completion in
     `rollout.max_model_len`, or fills `train.max_length`. If false, they are reported at the
     start."""
+    allow_weak_tests: bool = False
+    """Also train on problems that can reward a wrong program: those of the judge `program`, those
+    that a constant passes, and those without tests among problems with tests."""
     epsilon_low: float | None = Field(None, gt=0, le=1)
     """The probability ratio is clipped below at 1 minus this value. If null, it is 0.2, or 0.0003
     for `gspo`."""
@@ -188,12 +191,13 @@ class RaftSettings(Section):
     DAPO. If null, length is not penalized."""
     overlong_penalty: float = Field(1.0, gt=0, allow_inf_nan=False)
     """Amount by which `overlong_buffer` lowers the reward of a completion at the length limit."""
-    train_on_truncated: bool = False
+    train_on_truncated: bool | None = None
     """Train on completions that were truncated at the length limit. If false, they only count in
-    their group's mean and standard deviation."""
+    their group's mean and standard deviation, and nothing pushes against them. If null, it is true
+    for the objectives that learn from wrong completions."""
     max_refills: int = Field(0, ge=0)
     """Maximum number of further sampling rounds on other problems, until a cycle has
-    `problems_per_cycle` groups with unequal rewards (DAPO's dynamic sampling)."""
+    `problems_per_cycle` groups with right and wrong completions (DAPO's dynamic sampling)."""
     prefix_group_size: int = Field(1, ge=1)
     """With `problems_per_cycle`, shuffle groups of this many problems whose prompts share a prefix,
     such as a database schema, instead of single problems."""
@@ -222,6 +226,17 @@ class RaftSettings(Section):
     def trains_while_verifying(self) -> bool:
         """Whether trainers and verifiers run at the same time."""
         return self.overlap or self.problems_per_cycle is not None
+
+    @property
+    def has_groups(self) -> bool:
+        """Whether the objective compares the rewards of a problem's samples, as GRPO does."""
+        objective = find_objective(self.objective)
+        return not (objective.best_only or objective.has_teacher)
+
+    @property
+    def keeps_truncated(self) -> bool:
+        """Whether truncated completions are trained on with their advantages."""
+        return self.has_groups and self.train_on_truncated is not False
 
     @property
     def epochs_per_cycle(self) -> float | None:
@@ -293,15 +308,13 @@ class RaftSettings(Section):
         or each other."""
         objective = find_objective(self.objective)
         fields = type(self).model_fields
-        # An objective has groups if it compares the rewards of a problem's samples, as GRPO does.
-        has_groups = not (objective.best_only or objective.has_teacher)
-        has_graded_rewards = has_groups and not objective.pass_fail
+        has_graded_rewards = self.has_groups and not objective.pass_fail
         suits_objective = {
             "epsilon_low": objective.has_ratio,
             "epsilon_high": objective.has_ratio,
             "kl_coef": objective.has_ratio,
-            "train_on_truncated": has_groups,
-            "max_refills": has_groups,
+            "train_on_truncated": self.has_groups or not self.train_on_truncated,
+            "max_refills": self.has_groups,
             "overlong_buffer": has_graded_rewards,
             "partial_credit": has_graded_rewards,
         }

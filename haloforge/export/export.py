@@ -1,8 +1,8 @@
 """Exports a policy as a GGUF file, with its model card, its licence and a Modelfile beside it.
 
 A policy is a base model, with or without a LoRA adapter, which the export merges into the weights.
-haloforge's own writer, `GgufFile`, makes the `QUANTIZATIONS` F16 and Q8_0. llama.cpp's tools make
-the other quantizations from an F16 file, and convert the models that this writer does not support.
+haloforge's own writer, `GgufFile`, makes the `QUANTIZATIONS` F32, F16 and Q8_0. llama.cpp's tools
+make the others from an F16 file, and convert the models that this writer does not support.
 """
 
 import re
@@ -40,11 +40,17 @@ class Exported:
 
 
 def export_gguf(
-    policy: Policy, output: Path, quantization: str, for_ollama: bool, fresh: bool, report: Report
+    policy: Policy,
+    output: Path,
+    quantization: str | None,
+    for_ollama: bool,
+    fresh: bool,
+    report: Report,
 ) -> Exported:
     """Writes `policy` to the GGUF file `output`, with its model card and licence beside it.
 
-    With `for_ollama`, a Modelfile is written too. With `fresh`, existing files are archived.
+    With `for_ollama`, a Modelfile is written too. With `fresh`, existing files are archived. If
+    `quantization` is None, it is F16, unless that would lose much of the adapter's change.
 
     Raises InputError if the model cannot be exported or if an existing file is in the way, and
     ResourceError if a required llama.cpp tool is missing. These checks are made before any weight
@@ -57,6 +63,7 @@ def export_gguf(
             "single spaces and the characters _ . + @ -"
         )
     policy.require_unquantised()
+    quantization = quantization or _faithful_type(policy, report)
     if quantization not in QUANTIZATIONS:  # Any other type needs llama.cpp's own tool.
         llama_cpp.check_quantization(quantization)
     # The exported chat template keeps the options that training used, such as `enable_thinking`.
@@ -86,6 +93,16 @@ def export_gguf(
             path.write_text(text)
     same_tokens = None if differ is None else not differ
     return Exported(output, quantization, output.stat().st_size, [output, *texts], same_tokens)
+
+
+def _faithful_type(policy: Policy, report: Report) -> str:
+    """Returns F16, or F32 if rounding to F16 would erase much of the adapter's change."""
+    update = Update.of(policy.base.path, policy.adapter) if policy.adapter else None
+    kept = update.kept("float16") if update and update.complete else 1.0
+    if kept >= MIN_KEPT:
+        return "F16"
+    report.say(f"export: writing F32, since F16 would lose {1 - kept:.0%} of the adapter's change")
+    return "F32"
 
 
 def _companion_texts(
@@ -127,12 +144,6 @@ def _convert(
         _as_folder(policy, chat, merged)
         weights = merged
         update = None
-    if update and quantization == "F16" and (kept := update.kept("float16")) < MIN_KEPT:
-        report.warn(
-            f"export: warning: rounding to F16 loses {1 - kept:.0%} of the adapter's change to the "
-            "weights, so the export may be worse than the trained model; evaluate it before you "
-            "rely on it"
-        )
     with report.stage("export", len(tensor_files(weights)), "tensors") as stage:
         return file.write(weights, update, path, quantization, stage.advance)
 

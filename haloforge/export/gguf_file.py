@@ -21,7 +21,7 @@ from haloforge.model.bases import Base, is_revision
 from haloforge.model.layout import shapes_in, tensor_files
 from haloforge.model.lora import Update
 
-QUANTIZATIONS = ("F16", "Q8_0")
+QUANTIZATIONS = ("F32", "F16", "Q8_0")
 _CHUNK_VALUES = 2**24  # About this many values of a tensor are encoded at a time.
 
 
@@ -69,7 +69,8 @@ class GgufFile:
             name: size for file in {*files.values()} for name, size in shapes_in(file).items()
         }
         kinds = {name: _storage_type(shapes[name], Kind[quantization]) for name in names}
-        writer.add_file_type(gguf.LlamaFileType[f"MOSTLY_{quantization}"])
+        share = "ALL" if quantization == "F32" else "MOSTLY"
+        writer.add_file_type(gguf.LlamaFileType[f"{share}_{quantization}"])
         writer.add_quantization_version(gguf.GGML_QUANT_VERSION)
         if self._rope_factors is not None:
             factors = self._rope_factors

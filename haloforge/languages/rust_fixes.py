@@ -22,7 +22,9 @@ CHECK = (
 """The command that prints the errors of a source file as JSON lines, without building it."""
 
 # Matches rustc's error for indexing with an integer type other than `usize`, such as `i32`.
-_SIGNED_INDEX = re.compile(r"the type `(?:\[.*\]|Vec<.*>)` cannot be indexed by `.*\b[iu]\w+>?`")
+_SIGNED_INDEX = re.compile(
+    r"the type `(?:\[.*\]|Vec<.*>|str|String)` cannot be indexed by `.*\b[iu]\w+>?`"
+)
 # Matches the text of a suggestion that makes a variable mutable, and captures any name in it.
 _MUTABLE = re.compile(rb"mut (\w*)")
 
@@ -59,8 +61,9 @@ def apply_suggestions(code: bytes, diagnostics: bytes, starter: bytes = b"") -> 
 
 def _first_usable_fix(error: Diagnostic, code: bytes, starter: bytes) -> list[Edit]:
     """Returns the first fix whose edits can all be made outside the starter, or no edits."""
+    position = max((span["byte_start"] for span in error["spans"] if span["is_primary"]), default=0)
     for fix in _fixes(error, code):
-        moved = [_after_starter(edit, code, starter) for edit in fix]
+        moved = [_after_starter(edit, code, starter, position) for edit in fix]
         usable = [edit for edit in moved if edit]
         if len(usable) == len(fix):
             return usable
@@ -142,10 +145,11 @@ def _word_at(code: bytes, position: int) -> bytes:
     return re.split(rb"\W", code[position:], maxsplit=1)[0]
 
 
-def _after_starter(edit: Edit, code: bytes, starter: bytes) -> Edit | None:
+def _after_starter(edit: Edit, code: bytes, starter: bytes, error_at: int) -> Edit | None:
     """Returns an edit with the same effect that leaves `starter` unchanged, or None.
 
     If the starter opens a function, an import or a mutable parameter can be declared in its body.
+    An import for a helper goes below that function.
     """
     if edit.start >= len(starter):
         return edit
@@ -153,6 +157,9 @@ def _after_starter(edit: Edit, code: bytes, starter: bytes) -> Edit | None:
         return None
     if edit.text.startswith(b"use "):
         statement = edit.text.strip()
+        end = _end_of_item(code, len(starter))
+        if error_at > end:
+            return Edit(end, end, b"\n\n" + statement)
     elif mutable := _MUTABLE.fullmatch(edit.text):
         # Older compilers replace the name with `mut name`, and newer ones insert `mut ` before it.
         name = mutable[1] or _word_at(code, edit.start)
@@ -160,3 +167,14 @@ def _after_starter(edit: Edit, code: bytes, starter: bytes) -> Edit | None:
     else:
         return None
     return Edit(len(starter), len(starter), b"\n    " + statement)
+
+
+def _end_of_item(code: bytes, inside: int) -> int:
+    """Returns the position after the top-level item whose braces are open at `inside`."""
+    masked = RUST.masked(code.decode("latin-1"))  # This encoding keeps the positions.
+    depth = 0
+    for brace in re.finditer(r"[{}]", masked):
+        depth += 1 if brace[0] == "{" else -1
+        if depth == 0 and brace.end() > inside:
+            return brace.end()
+    return len(code)

@@ -28,14 +28,18 @@ def advantages(
 
     The weight is 1 if the objective trains only on the best samples. Otherwise it is the
     candidate's advantage in its group, which consists of the samples of the same problem and
-    attempt.
+    attempt. With refilling, a group whose samples all pass or all fail has no advantages, whatever
+    their lengths and partial credit are.
     """
     if objective.best_only:
         return np.ones(len(candidates["problem"]))
     rewards = training_rewards(candidates, objective, has_tests, config)
+    results = rewards
+    if config.max_refills:
+        results = _verifier_rewards(candidates, objective, has_tests, partial_credit=0.0)
     weights = np.zeros(len(rewards))
     for group in _groups(candidates):
-        if len(np.unique(rewards[group])) > 1:
+        if len(np.unique(results[group])) > 1 and len(np.unique(rewards[group])) > 1:
             weights[group] = objective.advantages(rewards[group])
     return weights
 
@@ -43,7 +47,15 @@ def advantages(
 def training_rewards(
     candidates: dict[str, Array], objective: Objective, has_tests: Array, config: RaftSettings
 ) -> Array:
-    """Returns the reward from which each candidate's advantage is computed.
+    """Returns the reward from which each candidate's advantage is computed."""
+    rewards = _verifier_rewards(candidates, objective, has_tests, config.partial_credit)
+    return rewards - overlong_penalty(candidates["tokens"], objective.max_tokens, config)
+
+
+def _verifier_rewards(
+    candidates: dict[str, Array], objective: Objective, has_tests: Array, partial_credit: float
+) -> Array:
+    """Returns each candidate's reward before the length penalty.
 
     By default, a problem with tests has rewards of 1 and 0, because graded rewards would favour the
     least bad wrong completion if none is correct. Rewards from a custom verifier are used as they
@@ -52,7 +64,7 @@ def training_rewards(
     graded = candidates["reward"].astype(np.float64)
     # A wrong completion may keep a part of its graded reward, but a trivial program keeps none.
     is_nontrivial = candidates["trivial"] == 0
-    credit = config.partial_credit * graded * is_nontrivial
+    credit = partial_credit * graded * is_nontrivial
     test_rewards = np.where(candidates["solved"], 1.0, credit)
     # A `pass_fail` objective uses rewards of 1 and 0 even for problems without tests.
     is_tested = objective.pass_fail | has_tests[candidates["problem"]]
@@ -62,7 +74,7 @@ def training_rewards(
             is_custom = candidates["custom"][group] == 1
             if is_custom.any():
                 rewards[group] = _custom_rewards(graded[group], is_custom, objective)
-    return rewards - overlong_penalty(candidates["tokens"], objective.max_tokens, config)
+    return rewards
 
 
 def _groups(candidates: dict[str, Array]) -> list[Array]:

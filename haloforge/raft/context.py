@@ -27,9 +27,10 @@ from haloforge.raft.stage_settings import (
 )
 from haloforge.raft.teacher_checks import teacher_of
 from haloforge.raft.teacher_completions import Teacher
+from haloforge.raft.weak_problems import without_weak_problems
 from haloforge.rollout.settings import Sampling
 from haloforge.runtime.policy_update import check_trainable
-from haloforge.runtime.prompts import other_sql_prompts
+from haloforge.runtime.prompts import require_sql_prompts_as_trained
 from haloforge.runtime.readiness import check_judges
 from haloforge.runtime.sampling.server_source import ModelServer
 from haloforge.runtime.session import Session
@@ -37,7 +38,6 @@ from haloforge.schema import Problem
 from haloforge.store.problems_table import write_problems
 from haloforge.store.run import Identity, identity_of, open_run
 from haloforge.tasks.problems import choose_problems, prompts_digest, stored_problems_digest
-from haloforge.tasks.task import Task
 from haloforge.tasks.visible_tests import visible_warning
 from haloforge.train.objectives import Objective, contents_of
 from haloforge.train.settings import SETTINGS_WITHOUT_EFFECT_ON_WEIGHTS, TrainSettings
@@ -52,11 +52,8 @@ _NO_IDENTITY = {
     *("temperature", "epochs", "learning_rate", "objective"),
     *("output", "cycles", "min_samples", "eval_prompts", "eval_samples", "patience", "budget"),
     *("overlap", "eval_every", "keep_adapters", "teacher", "teacher_model"),
-    "filter_overlong_prompts",
+    *("filter_overlong_prompts", "train_on_truncated", "allow_weak_tests"),
 }
-_LONG_COMPLETION = 4096
-"""With a token limit of at least this, completions are assumed to include reasoning, because a
-program alone needs far fewer tokens."""
 
 
 @dataclass(frozen=True)
@@ -93,6 +90,8 @@ class RunContext(Rollouts):
             identity["history"] = history.digest
         if inputs.num_excluded:
             identity["excluded"] = inputs.num_excluded
+        if inputs.num_weak:
+            identity["weak_problems"] = inputs.num_weak
         if inputs.num_overlong:
             identity["overlong_prompts"] = inputs.num_overlong
         _report_problems(session, inputs)
@@ -149,6 +148,8 @@ class _Inputs:
     teacher: Policy | ModelServer | None
     num_excluded: int
     """The number of problems that `raft.exclude` left out."""
+    num_weak: int
+    """The number of problems that were left out because they reward wrong programs."""
     num_overlong: int
     """The number of problems that `raft.filter_overlong_prompts` left out."""
 
@@ -159,9 +160,12 @@ def _check_inputs(
     """Reads the problems, and checks that the policy can be trained on them with these settings."""
     # The digest of a resumed run's problems lets them be read as they were when it began.
     begun = None if fresh else stored_problems_digest(output)
-    problems, num_excluded = choose_problems(
+    chosen, num_excluded = choose_problems(
         settings.raft, settings.language, begun=begun, sql=settings.sql
     )
+    problems, left_out = without_weak_problems(chosen, settings, None if fresh else output)
+    if left_out:
+        session.report.say(f"raft: {left_out}")
     # Warn about problems whose prompts show all of their tests.
     if warning := visible_warning(filter(settings.verify.is_tested, problems)):
         session.report.say(f"raft: warning: {warning}")
@@ -169,7 +173,7 @@ def _check_inputs(
     training = raft_training(settings)
     check_trainable(policy, training)
     schedule_of(settings.raft).check(training)
-    _check_completion_length(session, sampling, training)
+    _check_episode_length(sampling, training)
     teacher = teacher_of(session, policy)
     fitting = fitting_problems(
         session,
@@ -180,9 +184,8 @@ def _check_inputs(
     )
     session.check_memory(policy, "engines", "trainers")
     check_judges(session, fitting)
-    # Warn if the policy was trained on prompts that presented databases differently.
-    if warning := other_sql_prompts(policy, fitting, settings.sql):
-        session.report.warn(f"raft: warning: {warning}")
+    if begun is None:
+        require_sql_prompts_as_trained(policy, fitting, settings.sql)
     return _Inputs(
         settings=settings,
         problems=fitting,
@@ -191,23 +194,17 @@ def _check_inputs(
         system=policy.system_prompt(settings.system),
         teacher=teacher,
         num_excluded=num_excluded,
+        num_weak=len(chosen) - len(problems),
         num_overlong=len(problems) - len(fitting),
     )
 
 
-def _check_completion_length(session: Session, sampling: Sampling, training: TrainSettings) -> None:
-    """Raises InputError if training would truncate episodes. Warns if long completions would end at
-    their first code block."""
+def _check_episode_length(sampling: Sampling, training: TrainSettings) -> None:
+    """Raises InputError if training would truncate episodes."""
     if sampling.episodes and training.max_length < sampling.episodes.max_model_len:
         raise InputError(
             f"train.max_length={training.max_length} would cut off the end of long episodes; "
             f"set it to rollout.max_model_len, which is {sampling.episodes.max_model_len}"
-        )
-    if not sampling.episodes and sampling.stop_at_fence and sampling.max_tokens >= _LONG_COMPLETION:
-        session.report.warn(
-            "raft: warning: generation stops after the first code block, so a model that drafts "
-            "code while it reasons is cut off before its final answer; to let it use all "
-            f"{sampling.max_tokens:,} tokens, start the run with rollout.stop_at_fence=false"
         )
 
 
@@ -230,6 +227,8 @@ def _identity(inputs: _Inputs, policy: Policy) -> Identity:
         "verify": settings.verify.verdict_identity(),
         "train": identity_of(inputs.training, SETTINGS_WITHOUT_EFFECT_ON_WEIGHTS),
     }
+    if config.keeps_truncated:
+        identity["selection"]["train_on_truncated"] = True
     if config.objective != "raft":
         identity["objective"] = contents_of(config.objective)
     if inputs.teacher is not None:
@@ -252,8 +251,7 @@ def _read_history(session: Session, inputs: _Inputs, output: Path) -> curriculum
 
 
 def _report_problems(session: Session, inputs: _Inputs) -> None:
-    """Reports how many problems were left out, and how many have tests that a program can tamper
-    with."""
+    """Reports how many problems the settings have left out."""
     if inputs.num_excluded:
         session.report.say(
             f"raft: {inputs.num_excluded} problems left out, as listed in "
@@ -264,14 +262,6 @@ def _report_problems(session: Session, inputs: _Inputs) -> None:
         session.report.say(
             f"raft: {inputs.num_overlong:,} of {total:,} problems left out, as their prompts are "
             "too long (raft.filter_overlong_prompts)"
-        )
-    num_exposed = sum(Task(problem).judge.appends_tests for problem in inputs.problems)
-    if num_exposed:
-        session.report.say(
-            f"raft: {num_exposed} problems have judge 'program', which runs the model's code in "
-            "the same process as the tests, so the code can earn a reward by redefining their "
-            "assertions; prefer problems with judge 'calls', which `halo-forge data port` makes "
-            "from Python problems"
         )
 
 

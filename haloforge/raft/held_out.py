@@ -10,7 +10,7 @@ import os
 from pathlib import Path
 
 from haloforge.benchmark.measure import benchmark
-from haloforge.benchmark.results import RESULTS, read_result, without_faulty_problems
+from haloforge.benchmark.results import RESULTS, on_common_problems, read_result
 from haloforge.model.policy import Policy, resolve_policy
 from haloforge.raft.regression import advice
 from haloforge.raft.scores import CycleScore as CycleScore
@@ -56,7 +56,7 @@ class HeldOutEvaluator:
             # The score stays off the model card. The best cycle is chosen by these noisy scores, so
             # its score overestimates how well it does on new problems.
             result = benchmark(session, policy, folder, settings=settings, on_card=False, like=like)
-        results = without_faulty_problems(
+        results = on_common_problems(
             {score.cycle: score.result for score in self.scores} | {cycle: result}
         )
         self.scores = [CycleScore(number, result) for number, result in results.items()]

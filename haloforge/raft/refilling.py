@@ -1,9 +1,9 @@
-"""Samples further problems until a cycle has enough groups with unequal rewards.
+"""Samples further problems until a cycle has enough groups with right and wrong completions.
 
 This is the dynamic sampling of DAPO (Yu et al., arXiv 2503.14476).
 
 A cycle samples a batch of problems, and then trains on the samples. A group is the samples of one
-problem. If their rewards are all equal, their advantages are 0 and the group teaches nothing. Spare
+problem. If they all pass or all fail, their advantages are 0 and the group teaches nothing. Spare
 problems from outside the batch are then sampled in further rounds to replace such groups.
 """
 
@@ -67,7 +67,7 @@ class Refiller:
         scan.read(sample_shards(self.folder))
         samples = scan.candidates.arrays()
         is_trained = advantages(samples, self.objective, scan.has_tests, self.config) != 0
-        if not self.config.train_on_truncated:
+        if not self.config.keeps_truncated:
             is_trained &= samples["cut_off"] == 0
         groups = len(np.unique(samples["problem"][is_trained]))
         batch_size = self.config.problems_in_cycle(len(self.candidates))

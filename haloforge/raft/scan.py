@@ -61,8 +61,7 @@ class Candidates:
     - `form` is a digest of the program, which is used to find duplicates.
     - `shard` and `row` locate the sample's text.
     - `attempt` is 1 for a first completion, and higher for repairs.
-    - `cut_off` marks a completion that reached the length limit. By default it is not trained on,
-      but it counts in the advantages of its group.
+    - `cut_off` marks a completion that reached the length limit.
     - `custom` marks a reward that a custom verifier chose.
     """
 

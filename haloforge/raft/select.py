@@ -228,8 +228,7 @@ def choose_samples(
 
     Repairs compete with the first attempts at their problem, but never count as their duplicates.
     `seed` breaks ties, so the order of the shards does not matter. An `objective` that also learns
-    from wrong completions instead keeps every scored sample that is not cut off and has a nonzero
-    advantage. Completions that were cut off still count in the advantages of their group.
+    from wrong completions instead keeps every scored sample that has a nonzero advantage.
 
     Takes about 50 bytes of memory per sample, and 100 while sorting. Raises InfraError if the
     samples cannot be read.

@@ -10,7 +10,7 @@
 
 An objective with `best_only`, such as RAFT, trains only on the best samples. Others, such as GRPO,
 train on every sample with a non-zero advantage. Refilling (`max_refills`) is DAPO's dynamic
-sampling: it replaces problems whose samples all have the same reward.
+sampling: it replaces problems whose samples all pass or all fail.
 """
 
 import numpy as np
@@ -68,7 +68,7 @@ def apply_rules(
         if config.max_per_problem is not None:
             drop("over_cap", _place_in_group(problem[kept]) >= config.max_per_problem)
     if not objective.has_teacher:  # With distillation, every token has a training signal.
-        if not config.train_on_truncated:
+        if not config.keeps_truncated:
             drop("cut_off", candidates["cut_off"][kept] == 1)
         if not _kl_covers_all(candidates["weight"][kept], config):
             drop("no_advantage", candidates["weight"][kept] == 0)
@@ -87,7 +87,7 @@ def skipped_size(
 ) -> BatchSize:
     """Counts the samples and tokens that belong to a short cycle's batch, but need no forward pass.
 
-    A short cycle samples only one batch of `problems_per_cycle` problems. Its truncated samples and
+    A short cycle samples only one batch of `problems_per_cycle` problems. Its masked samples and
     those without an advantage have no gradient, but they count in the mean of the loss. As in TRL,
     a masked (truncated) sample counts as a completion without tokens. With refilling, nothing is
     counted, because groups without an advantage are replaced instead.
@@ -95,7 +95,7 @@ def skipped_size(
     is_batch = config.problems_per_cycle and not config.max_refills
     if not is_batch or objective.best_only or not objective.counts_skipped:
         return BatchSize()
-    is_masked = (candidates["cut_off"] == 1) & (not config.train_on_truncated)
+    is_masked = (candidates["cut_off"] == 1) & (not config.keeps_truncated)
     is_skipped = is_masked | (candidates["weight"] == 0)
     is_skipped[kept] = False
     return BatchSize(is_skipped.sum(), candidates["tokens"][is_skipped & ~is_masked].sum())

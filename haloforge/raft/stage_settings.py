@@ -108,6 +108,7 @@ def with_original_defaults(settings: Settings, output: Path) -> Settings:
     - The reward threshold was 0.5, or 1 in the files of jobs/configs.
     - All objectives used `train.epochs`.
     - With a DeepSpeed JSON file that had no learning rate, `train.learning_rate` was used.
+    - Truncated completions were not trained on.
 
     Setting `raft.epochs` or `raft.learning_rate` to None makes the value in `train` apply.
     """
@@ -128,4 +129,6 @@ def with_original_defaults(settings: Settings, output: Path) -> Settings:
         raft = raft.model_copy(update={"learning_rate": None})
     if raft.objective != "raft" and raft.epochs == 1 and "epochs" not in train_keys:
         raft = raft.model_copy(update={"epochs": None})
+    if raft.train_on_truncated is None and "train_on_truncated" not in begun["selection"]:
+        raft = raft.model_copy(update={"train_on_truncated": False})
     return settings.model_copy(update={"raft": raft})

@@ -34,7 +34,6 @@ raft:
   steps_per_cycle: 4
   samples_per_prompt: 6
   temperature: 1.0
-  train_on_truncated: true
   learning_rate: 6.0e-4
   keep_adapters: 2
   eval_prompts: wikisql/validation.jsonl

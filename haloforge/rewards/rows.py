@@ -108,10 +108,13 @@ def problem_in(row: Mapping[str, Any]) -> Problem:
         fields["prelude"] = joined_preludes(fields.get("prelude"), prefix)
     entry_point = fields.pop("entry_point", None)
     problem = problem_of(fields, entry_point)
-    if entry_point and Task(problem).judge.has_stdio_tests and "judge" not in fields:
-        warn_once(
-            "a row names a function in 'entry_point', but its tests are read as standard input and "
-            "output; if the tests should call the function, rename 'entry_point' to 'fn_name'"
+    prompt = problem.prompt or ""
+    is_asked_for = entry_point and entry_point != "main" and f"{entry_point}(" in prompt
+    if is_asked_for and Task(problem).judge.has_stdio_tests and "judge" not in fields:
+        raise InputError(
+            f"a row asks for the function '{entry_point}', but its tests would be read as standard "
+            "input and output; if they call the function, rename 'entry_point' to 'fn_name', and "
+            "otherwise add a column 'judge' with the value 'stdio'"
         )
     if not problem.has_tests and "judge" not in fields:
         if column := unread_tests_column(filled):
@@ -120,8 +123,9 @@ def problem_in(row: Mapping[str, Any]) -> Problem:
                 "column to 'tests'"
             )
         warn_once(
-            "a row has no tests, so its reward says only whether the program compiles; tests are "
-            f"read from 'tests', 'test_code', 'test_cases', {', '.join(map(repr, TEST_COLUMNS))}"
+            "a row has no tests, so its reward says only whether the program compiles, or is None "
+            "if TRL's data set has tests; tests are read from 'tests', 'test_code', 'test_cases', "
+            f"{', '.join(map(repr, TEST_COLUMNS))}"
         )
     return problem
 

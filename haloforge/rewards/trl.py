@@ -20,11 +20,11 @@ def pass_reward(
 ) -> list[float | None]:
     """Returns 1 for each completion that passes its tests, and 0 for each that does not.
 
-    A completion is a string or a list of messages. If it could not be judged, its reward is None,
-    which TRL skips.
+    A completion is a string or a list of messages. If it could not be judged, or its row lacks the
+    tests that other rows have, its reward is None, which TRL skips.
     """
     judged = _judge_batch(completions, prompts, settings, columns)
-    return [float(each.solved) if each.is_scored else None for each in judged]
+    return [None if each is None else float(each.solved) for each in judged]
 
 
 def code_reward(
@@ -39,13 +39,14 @@ def code_reward(
     be judged gets None, which TRL skips.
     """
     judged = _judge_batch(completions, prompts, settings, columns)
-    return [each.reward if each.is_scored else None for each in judged]
+    return [None if each is None else each.reward for each in judged]
 
 
 def _judge_batch(
     completions: list[Any], prompts: list[Any] | None, settings: Any, columns: dict[str, Any]
-) -> list[Judged]:
-    """Rebuilds each completion's problem from the data set's columns, and judges the batch."""
+) -> list[Judged | None]:
+    """Rebuilds each completion's problem from the data set's columns, and judges the batch. The
+    result has None for each completion that is not scored."""
     size = len(completions)
     # TRL passes each column as a list with one value per completion, among other arguments.
     data_columns = {
@@ -68,7 +69,13 @@ def _judge_batch(
                 "some completions get a reward of None, because their problems' tests are broken "
                 "or cannot be run; `halo-forge data validate` lists these problems"
             )
-    return judged
+    # A batch may have only rows without tests, but its columns show that the data set has some.
+    has_test_column = "judge" not in data_columns and data_columns.keys() & {"tests", "test_code"}
+    needs_tests = has_test_column or any(problem.has_tests for problem in problems)
+    return [
+        each if each.is_scored and (problem.has_tests or not needs_tests) else None
+        for each, problem in zip(judged, problems, strict=True)
+    ]
 
 
 def _last_message_text(messages: Any) -> str:

@@ -1,7 +1,7 @@
 """The interface of an inference engine, which vLLM and transformers implement.
 
-This module also has the rules that both share for ending a completion at a stop string or after its
-first Markdown code block. A policy is a base model with an optional LoRA adapter. An episode is a
+This module also has the rules that both share for ending a completion at a stop string or after the
+code block with its answer. A policy is a base model with an optional LoRA adapter. An episode is a
 conversation in which the model uses tools over several turns.
 """
 
@@ -19,6 +19,7 @@ from haloforge.model.policy import Policy
 from haloforge.model.precision import cpu_has_bf16
 from haloforge.rollout.settings import RolloutSettings, Sampling
 from haloforge.schema import Message, digest
+from haloforge.verify.extraction.awaited import AwaitedBlock
 from haloforge.verify.extraction.blocks import OPENS_REASONING, REASONING_END_TAG
 
 ENGINE_DIED = (RayActorError, OutOfMemoryError, ActorUnschedulableError)
@@ -32,7 +33,7 @@ DECODED_BEFORE = 8
 _SEED_LIMIT = 2**63  # A seed must fit into a signed 64-bit integer.
 FENCE = "```"
 # This is a closing code fence on a line of its own. A fence that opens a block without a language
-# looks the same, and `block_is_open` tells the two apart.
+# looks the same, and `must_continue` tells the two apart.
 FENCE_LINE = f"\n{FENCE}\n"
 REASONING_START_PATTERN = re.compile(rf"\s*({OPENS_REASONING})")
 """Matches a tag that opens the model's reasoning, such as `<think>`. Group 1 is the tag."""
@@ -46,14 +47,15 @@ class Prompt(NamedTuple):
     answer_start: str = ""
     """Text that is prefilled as the beginning of the completion."""
     stop: tuple[str, ...] | None = None
-    """The completion ends before the first of these strings. If this is None, it ends after its
-    first code block, provided that `Sampling.stop_at_fence` is set."""
+    """The completion ends before the first of these strings. If this is None, it ends after the
+    `awaited` code block, provided that `Sampling.stop_at_fence` is set."""
     reasoning: str = ""
     """The tag with which the prompt opens the model's reasoning, or '' if it opens none."""
     may_reason: bool = True
     """False if the model continues plain text instead of a chat, and so does not reason first."""
     seed: str | None = None
     """If set, this determines the random numbers with which the completion is sampled."""
+    awaited: AwaitedBlock = AwaitedBlock()
 
     def seed_after(self, num_tokens: int) -> int | None:
         """Returns the seed for an engine call that continues after `num_tokens` generated tokens. A
@@ -217,29 +219,27 @@ def engine_kind(settings: RolloutSettings) -> str:
     return "vllm" if importlib.util.find_spec("vllm") else "transformers"
 
 
-def block_is_open(text: str, reasoning: str = "") -> bool:
-    """Returns whether the completion must continue after the code fence at the end of `text`.
+def must_continue(text: str, prompt: Prompt) -> bool:
+    """Returns whether a completion must continue after the code fence at the end of its `text`.
 
-    That is the case if the fence opens a code block or is inside the model's reasoning. `reasoning`
-    is the tag with which the prompt opened the reasoning, if it did.
+    That is the case if the fence is inside the model's reasoning, opens a code block, or closes one
+    that is not the answer.
     """
-    text = reasoning + text
+    text = prompt.reasoning + text
     if REASONING_START_PATTERN.match(text):
         closing_tag = REASONING_END_TAG.search(text)
         if closing_tag is None:
             return True
         text = text[closing_tag.end() :]
-    fences = sum(line.lstrip().startswith(FENCE) for line in text.splitlines())
-    return fences % 2 == 1
+    return not prompt.awaited.ends(text)
 
 
-def end_of_block(text: str, reasoning: str = "") -> int | None:
-    """Returns the index just after the first code block in `text`, or None if no block is
-    closed."""
+def end_of_answer(text: str, prompt: Prompt) -> int | None:
+    """Returns the index just after the code block with the answer, or None if `text` has none."""
     end = 0
     while (start := text.find(FENCE_LINE, end)) >= 0:
         end = start + len(FENCE_LINE)
-        if not block_is_open(text[:end], reasoning):
+        if not must_continue(text[:end], prompt):
             return end
         end -= 1  # The fence's last newline may also begin the next fence line.
     return None
@@ -265,7 +265,7 @@ def end_of_completion(prompt: Prompt, text: str, sampling: Sampling) -> Completi
         return min(ends, default=None)
     if not sampling.stop_at_fence:
         return None
-    block_end = end_of_block(prompt.answer_start + text, prompt.reasoning)
+    block_end = end_of_answer(prompt.answer_start + text, prompt)
     if block_end is None:
         return None
     length = block_end - len(prompt.answer_start)

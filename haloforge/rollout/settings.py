@@ -81,8 +81,9 @@ class RolloutSettings(Section):
     """Maximum number of reasoning tokens. At this limit the reasoning is closed, and the text after
     it can still use all of `max_tokens`. If null, reasoning counts toward `max_tokens`."""
     stop_at_fence: bool = True
-    """Stop a completion at the end of its first code block. This avoids generating the explanations
-    that small models add."""
+    """Stop a completion after the first code block that holds an answer, which saves the
+    explanations that small models add. The default is false if `max_tokens` is 4,096 or more,
+    because models that need so many tokens write drafts."""
     logprobs: bool = False
     """Store the token ids and log-probabilities of each completion, at some extra cost. RAFT then
     trains on those tokens instead of tokenizing the text again."""

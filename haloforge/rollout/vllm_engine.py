@@ -30,8 +30,8 @@ from haloforge.rollout.engine import (
     Engine,
     EngineSpec,
     Prompt,
-    block_is_open,
     marks_reasoning_with_special_tokens,
+    must_continue,
 )
 from haloforge.rollout.gpt_oss import GPT_OSS_VARIABLE
 from haloforge.rollout.lifetime import BIND_VARIABLE
@@ -104,8 +104,8 @@ class VllmEngine(Engine):
         """Completes the prompt, and calls `on_first_token` when the first token is generated.
 
         With `sampling.stop_at_fence`, a prompt without stop strings is completed only up to the end
-        of the first Markdown code block. vLLM stops at every bare code fence, so generation is
-        continued if that fence opens a block or is inside the model's reasoning.
+        of the code block with its answer. vLLM stops at every bare code fence, so generation is
+        continued after the other fences.
         """
         tokens: list[int] = []
         text = prompt.answer_start  # The prompt may prefill the beginning of the completion.
@@ -129,7 +129,7 @@ class VllmEngine(Engine):
                 by_position = zip(output.token_ids, output.logprobs or (), strict=True)
                 logprobs += [by_token[token].logprob for token, by_token in by_position]
             at_fence = prompt.stop is None and output.stop_reason == FENCE_LINE
-            unfinished = at_fence and block_is_open(text, prompt.reasoning)
+            unfinished = at_fence and must_continue(text, prompt)
             if not unfinished or len(tokens) >= sampling.max_tokens:
                 reason = "length" if unfinished else output.finish_reason
                 return Completion(text, tokens, reason, logprobs)

@@ -18,6 +18,7 @@ from haloforge.schema import Problem
 from haloforge.tasks.chat import opened_reasoning
 from haloforge.tasks.sql.settings import DEFAULT_SQL_SETTINGS, SqlSettings
 from haloforge.tasks.task import Task
+from haloforge.verify.extraction.awaited import AwaitedBlock
 
 _MANY_PROMPTS = 5000
 """Encoding more prompts than this takes several seconds, so the user is told about it."""
@@ -30,9 +31,8 @@ def encode_prompts(
     tokenizer = session.tokenizer(policy.base)
     system = policy.system_prompt(session.settings.system)
     reasoning = opened_reasoning(tokenizer)
-    for problem in problems:
-        # If the model may use tools over several turns, the prompt gets instructions for them.
-        task = Task(with_episode_prompt(problem, session.settings.rollout))
+    verifier = session.settings.verify.verifier
+    for task in _tasks(session, problems):
         # `start` is text that is prefilled as the beginning of the completion, such as starter
         # code.
         start = task.prompt.completion_start(tokenizer)
@@ -45,15 +45,25 @@ def encode_prompts(
             # begins with reasoning, unless its beginning is prefilled.
             reasoning=reasoning if is_chat and not start.strip() else "",
             may_reason=is_chat,
+            awaited=task.awaited_block(verifier) if task.stop is None else AwaitedBlock(),
         )
+
+
+def _tasks(session: Session, problems: Iterable[Problem]) -> Iterator[Task]:
+    """Yields the problems as tasks. The prompts of episodes get the instructions for tools."""
+    return (Task(with_episode_prompt(each, session.settings.rollout)) for each in problems)
 
 
 def prompt_lengths(session: Session, policy: Policy, problems: Sequence[Problem]) -> dict[str, int]:
     """Returns the number of tokens in each problem's prompt, by the problem's id."""
     if len(problems) > _MANY_PROMPTS:
         session.report.say(f"measuring {len(problems):,} prompts for {policy.name} ...")
-    prompts = zip(problems, encode_prompts(session, policy, problems), strict=True)
-    return {problem.problem_id: len(prompt.token_ids) for problem, prompt in prompts}
+    tokenizer = session.tokenizer(policy.base)
+    system = policy.system_prompt(session.settings.system)
+    return {
+        task.problem.problem_id: len(task.prompt.token_ids(tokenizer, system))
+        for task in _tasks(session, problems)
+    }
 
 
 def require_context(
@@ -93,21 +103,22 @@ def require_context(
     )
 
 
-def other_sql_prompts(policy: Policy, problems: Sequence[Problem], settings: SqlSettings) -> str:
-    """Returns a warning if the policy was trained on prompts that presented databases differently,
-    and otherwise an empty string."""
+def require_sql_prompts_as_trained(
+    policy: Policy, problems: Sequence[Problem], settings: SqlSettings
+) -> None:
+    """Raises InputError if the policy was trained on prompts that presented databases differently,
+    unless the user has chosen the difference."""
     if policy.folder is None or not any(problem.database for problem in problems):
-        return ""
+        return
     # Training used the default for each SQL setting that the policy's folder does not record.
     in_training = DEFAULT_SQL_SETTINGS.model_dump() | read_info(policy.folder).config.get("sql", {})
     # `normalize_references` changes only the reference queries, and not the prompts.
-    current = settings.model_dump(exclude={"normalize_references"})
+    current = settings.model_dump(exclude={"normalize_references", *settings.model_fields_set})
     options = " ".join(
         f"--set sql.{key}={in_training[key]}" for key in current if current[key] != in_training[key]
     )
-    if not options:
-        return ""
-    return (
-        "this run's prompts show the database in a different format than the model was trained "
-        f"on; to use the same format, add {options}"
-    )
+    if options:
+        raise InputError(
+            f"{policy.name} was trained on prompts that show a database in another format than the "
+            f"default, which would lower its score; add {options}"
+        )

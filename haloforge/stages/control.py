@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from haloforge.benchmark.measure import benchmark
-from haloforge.benchmark.results import RESULTS, read_result, without_faulty_problems
+from haloforge.benchmark.results import RESULTS, on_common_problems, read_result
 from haloforge.config import Settings
 from haloforge.model.policy import Policy, resolve_policy
 from haloforge.raft.scores import CycleScore, comparable
@@ -173,7 +173,7 @@ class Control:
         results = {
             number: read_result(self._evaluation_folder(number)) for number in range(num_rounds + 1)
         }
-        results = without_faulty_problems(results)
+        results = on_common_problems(results)
         # `comparable` drops scores in another metric.
         return comparable([CycleScore(number, result) for number, result in results.items()])
 

@@ -39,7 +39,9 @@ CONTEXT = "rollout.max_model_len"
 MAX_LENGTH = "train.max_length"
 _CHECKPOINTING = "train.gradient_checkpointing"
 _KV_CACHE = "rollout.kv_cache_gb"
+_STOP_AT_FENCE = "rollout.stop_at_fence"
 _DEFAULT_LENGTH = TrainSettings().max_length
+_ROOM_FOR_DRAFTS = 4096  # A program alone needs far fewer tokens than this.
 
 
 def choose_lengths(session: Session, work: Work) -> None:
@@ -71,11 +73,26 @@ def choose_lengths(session: Session, work: Work) -> None:
     rollout = session.settings.rollout.with_defaults(
         max_tokens=settings.rollout.max_tokens, max_model_len=settings.rollout.max_model_len
     )
+    if _writes_drafts(settings, work):
+        rollout = rollout.with_defaults(stop_at_fence=False)
+        session.report.say(f"lengths: chose {_STOP_AT_FENCE}=false, since there is room for drafts")
     session.use_settings(settings.model_copy(update={"rollout": rollout}))
     if CONTEXT in unset:
         _fit_cpu_cache(session, work.policies)
     if "trainers" in work.parts:
         _fit_cpu_activations(session, work)
+
+
+def _writes_drafts(settings: Settings, work: Work) -> bool:
+    """Returns whether completions should go on after their first program, although the user has not
+    said so. A resumed run that stopped there still does."""
+    rollout = settings.rollout
+    if "engines" not in work.parts or rollout.max_turns > 1 or _is_set(settings, _STOP_AT_FENCE):
+        return False
+    begun = (stored_identity(folder).get("sampling", {}) for folder in filter(None, work.resumes))
+    has_stopped = any(sampling.get("stop_at_fence") for sampling in begun)
+    own_limit = None if work.raft else settings.benchmark.max_tokens
+    return (own_limit or rollout.max_tokens) >= _ROOM_FOR_DRAFTS and not has_stopped
 
 
 def _sampling_policies(settings: Settings, work: Work) -> list[Policy]:

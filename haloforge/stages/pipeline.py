@@ -14,7 +14,7 @@ from pathlib import Path
 
 from haloforge.benchmark.compare import compare
 from haloforge.benchmark.measure import benchmark
-from haloforge.benchmark.results import Result, read_result, without_faulty_problems
+from haloforge.benchmark.results import Result, on_common_problems, read_result
 from haloforge.benchmark.summary import paired_differences, summarize, worse_sentence
 from haloforge.config import Settings
 from haloforge.errors import AllSolvedError
@@ -82,7 +82,7 @@ def extra_results(settings: Settings, stages: Collection[str]) -> dict[str, dict
     (`benchmark.extra_prompts`), by set and then by stage."""
     output = run_folder(settings.output)
     return {
-        extra.benchmark.prompts: without_faulty_problems(
+        extra.benchmark.prompts: on_common_problems(
             {stage: read_result(output / f"{EXTRA_BENCHMARK}{name}" / stage) for stage in stages}
         )
         for name, extra in extra_settings(settings).items()
@@ -116,7 +116,7 @@ class _Pipeline:
         if settings.control:
             results["control"] = self._benchmark("control", self._control(after_sft, rival=last))
         # All results must cover the same problems, so that they can be compared.
-        results = without_faulty_problems(results | {"raft": raft_result})
+        results = on_common_problems(results | {"raft": raft_result})
         for line in compare(results).warnings:
             session.report.warn(f"benchmark: warning: {line}")
         self._write_summary(results, best)

@@ -20,10 +20,12 @@ _DATA_SETTINGS = {"sft": "data", "raft": "prompts", "benchmark": "prompts"}
 
 
 def stages_without_data(settings: Settings) -> list[str]:
-    """Returns the stages whose data is not named, if another stage has the user's data."""
+    """Returns the stages whose data is not named, if another stage has the user's data. The
+    same goes for SFT if RAFT has a model to start from."""
     sources = [getattr(getattr(settings, stage), key) for stage, key in _DATA_SETTINGS.items()]
     if all(not each or f"{each}/".startswith((f"{STARTER}/", PREFIX)) for each in sources):
-        return []
+        skips_sft = settings.raft.checkpoint and "data" not in settings.sft.model_fields_set
+        return ["sft"] if skips_sft else []
     return [
         stage
         for stage, key in _DATA_SETTINGS.items()

@@ -18,6 +18,7 @@ from haloforge.model.names import check_model
 from haloforge.observe.trackers import check_trackers
 from haloforge.raft.curriculum import read_history
 from haloforge.raft.stage_settings import raft_sampling, raft_training
+from haloforge.raft.weak_problems import Sifted, without_weak_problems
 from haloforge.runtime.toolchains import check_problems
 from haloforge.schema import Problem
 from haloforge.serve.access import check_access
@@ -70,8 +71,9 @@ def check_sft(settings: Settings) -> None:
             read_sft(settings.sft.validation, settings.language, sql=settings.sql)
 
 
-def check_raft(settings: Settings) -> int:
-    """Checks the inputs of `raft train`, and returns the number of training problems.
+def check_raft(settings: Settings, output: str | None = None) -> Sifted:
+    """Checks the inputs of `raft train`, and returns the training problems. `output` is the run's
+    folder, if that is not `raft.output`.
 
     Raises InputError for an input that cannot be used.
     """
@@ -85,8 +87,9 @@ def check_raft(settings: Settings) -> int:
     if settings.raft.teacher and not is_served(settings.raft.teacher):
         check_model(settings.raft.teacher)
     # A resumed run must read its problems as it did when it began, which their digest identifies.
-    begun = stored_problems_digest(Path(settings.raft.output))
-    resumes = may_resume(settings.raft.output)
+    output = output or settings.raft.output
+    begun = stored_problems_digest(Path(output))
+    resumes = may_resume(output)
     with format_5.resuming(resumes):
         problems = choose_problems(
             settings.raft, settings.language, begun=begun, sql=settings.sql
@@ -116,7 +119,9 @@ def check_raft(settings: Settings) -> int:
             held_out = read_source(settings.raft.eval_prompts, eval_settings(settings))
         check_problems(settings, held_out)
         _check_no_overlap(problems, held_out, "raft.eval_prompts")
-    return len(problems)
+    if "://" in output:  # Only the run itself can tell whether it has begun.
+        return Sifted(problems)
+    return without_weak_problems(problems, settings, Path(output))
 
 
 def check_benchmark(
@@ -219,8 +224,9 @@ def check_pipeline(settings: Settings, fresh: bool = False) -> None:
 
 
 def _check_stages(settings: Settings, fresh: bool) -> None:
+    is_new = fresh or not may_resume(settings.output)
     check_sft(settings)
-    check_raft(settings)
+    check_raft(settings, f"{settings.output}/raft")
     check_benchmark(settings)
     trained = choose_problems(settings.raft, settings.language, sql=settings.sql).problems
     if settings.sft.data == settings.raft.prompts:
@@ -239,17 +245,17 @@ def _check_stages(settings: Settings, fresh: bool) -> None:
         validation_questions = {*map(question_of, validation)}
         for setting, problems in held_out.items():
             common = len(validation_questions.intersection(map(question_of, problems)))
-            if common:
-                say_once(
-                    f"warning: raft.eval_prompts and {setting} share {plural(common, 'problem')}; "
-                    "the best cycle is chosen on raft.eval_prompts, so its benchmark score will be "
-                    "optimistic"
+            if common and is_new:
+                raise InputError(
+                    f"raft.eval_prompts and {setting} share {plural(common, 'problem')}, so "
+                    "choosing the best cycle would inflate its score; use separate problems "
+                    "(`halo-forge data split` makes them), or set raft.eval_prompts=null"
                 )
         held_out["raft.eval_prompts"] = validation
-    if settings.sft.data and settings.raft.checkpoint:
-        say_once(
-            "warning: raft.checkpoint is not used, because RAFT starts from the SFT model; set "
-            "sft.data=null to start from the checkpoint"
+    if settings.sft.data and settings.raft.checkpoint and is_new:
+        raise InputError(
+            "raft.checkpoint would not be used, because RAFT starts from the SFT model; remove it, "
+            "or set sft.data=null to start from the checkpoint"
         )
     _check_no_sft_overlap(settings, held_out, fresh)
 

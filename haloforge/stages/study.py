@@ -278,6 +278,7 @@ def _settings_digest(
         ignored_train.add("gradient_checkpointing")
     # `identity_of` returns the settings that differ from their defaults, except the given names.
     rollout = identity_of(settings.rollout, ignored_rollout)
+    raft = settings.raft.model_copy(update={"train_on_truncated": settings.raft.keeps_truncated})
     identity = {
         **identity_of(settings, {"seed", "output", "ray", "plan", "observe", "rollout"}),
         **({"rollout": rollout} if rollout else {}),
@@ -285,7 +286,7 @@ def _settings_digest(
         # Only the settings that can change a verdict count.
         "verify": settings.verify.verdict_identity(),
         # The digest covers the problems themselves, so it omits the settings that select them.
-        "raft": identity_of(settings.raft, {"exclude"}),
+        "raft": identity_of(raft, {"exclude"}),
         "benchmark": identity_of(
             settings.benchmark, {"exclude", "data_dir", "from_date", "to_date"}
         ),

@@ -38,6 +38,7 @@ FIRST_DEFAULTS: dict[str, Any] = {
     "LoraSettings.dropout": 0.05,
     "RaftSettings.learning_rate_decay": 1.0,
     "RaftSettings.reward_threshold": 0.5,
+    "RaftSettings.train_on_truncated": False,
     "RolloutSettings.engines": 1,
     "RolloutSettings.max_num_seqs": 64,
     "TrainSettings.batch_size": 8,

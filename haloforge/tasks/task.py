@@ -7,8 +7,10 @@ judge runs the problem's kind of tests. A reference is a known correct solution.
 
 from haloforge.schema import Problem
 from haloforge.tasks.prompt_styles import style_of
+from haloforge.verify.extraction.awaited import AwaitedBlock
 from haloforge.verify.formats import format_of
 from haloforge.verify.kinds import JUDGES
+from haloforge.verify.toolchains import default_language
 
 
 class Task:
@@ -29,10 +31,25 @@ class Task:
     @property
     def stop(self) -> tuple[str, ...] | None:
         """The stop strings, which are not included in the completion. None means that the
-        completion ends after its first code block, if `rollout.stop_at_fence` is set."""
+        completion ends after its `awaited_block`, if `rollout.stop_at_fence` is set."""
         if self.prompt.is_chat and self.format.is_one_block and not self.problem.stop:
             return None
         return tuple(self.problem.stop)
+
+    def awaited_block(self, verifier: str) -> AwaitedBlock:
+        """Returns what the code block with the answer must hold. `verifier` is the setting, which
+        may imply a language."""
+        problem = self.problem
+        language = default_language(verifier, problem.language)
+        # A part of a project may be any code, such as a function's body or a diff.
+        if problem.project or problem.solution_files:
+            return AwaitedBlock(language, other_tags=("diff", "patch"))
+        return AwaitedBlock(
+            language,
+            names=self.judge.wanted(problem, language).names,
+            is_whole_program=self.judge.has_stdio_tests,
+            other_tags=(problem.language,) if problem.language else (),
+        )
 
     def reference_completion(self, language: str | None = None) -> str | None:
         """Returns the reference solution as a model would write it, or None if there is no

@@ -124,11 +124,13 @@ def micro_batch_loss(
         if context.kl is not None:
             ratio = log_ratio(logprobs - old_logprobs).exp()
             penalties = teacher_loss + context.kl.loss(rows, logprobs, ratio)
+        ratio = log_ratio(logprobs.detach() - old_logprobs).exp()
+        is_capped = ratio > objective.max_ratio
         if context.clipped is not None:
-            ratio = log_ratio(logprobs.detach() - old_logprobs).exp()
             is_clipped = objective.is_clipped(ratio, row_advantages[completion_of_token])
-            context.clipped.add_(is_clipped.sum())
+            context.clipped.add_((is_clipped | is_capped).sum())
         old_logprobs = _limit_ratio(logprobs.detach(), old_logprobs, log_ratio, objective.max_ratio)
+        logprobs = logprobs.detach().where(is_capped, logprobs)
     advantages = row_advantages[completion_of_token]
     policy_loss = objective.loss(logprobs, old_logprobs, advantages, completion_of_token)
     loss = policy_loss * importance_weight + penalties

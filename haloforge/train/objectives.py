@@ -29,6 +29,8 @@ if TYPE_CHECKING:
 
     Array = np.ndarray[Any, Any]
 
+_STD_EPSILON = 1e-4  # This is TRL's. It keeps rounding errors from becoming full advantages.
+
 
 class BatchSize(NamedTuple):
     """The size of a batch, as its number of completions and its number of trained tokens."""
@@ -60,7 +62,8 @@ class Objective:
     clip = (0.8, 1.2)
     """The lower and upper bounds at which the ratio is clipped."""
     max_ratio = 2.0
-    """The cap on the ratio. Clipping alone does not bound it if the advantage is negative."""
+    """The cap on the ratio, above which a token has no gradient. Clipping alone does not bound the
+    ratio if the advantage is negative."""
     pools_correction = True
     """Whether the importance weights that correct for differences between vLLM's and the trainer's
     probabilities are combined over tokens in the same way as the ratio. If not, each token keeps
@@ -178,7 +181,7 @@ class Grpo(Objective):
     is set."""
 
     def advantages(self, rewards: "Array") -> "Array":
-        return (rewards - rewards.mean()) / rewards.std(ddof=1)
+        return (rewards - rewards.mean()) / (rewards.std(ddof=1) + _STD_EPSILON)
 
 
 class Dapo(Grpo):

@@ -16,6 +16,7 @@ import re
 import secrets
 import sqlite3
 import warnings
+from contextlib import suppress
 from dataclasses import asdict
 from pathlib import Path
 from typing import Any
@@ -67,8 +68,8 @@ def _judge_digest() -> str:
 class JudgementCache:
     """A cache of judgements on this machine's disk, shared by all actors and runs.
 
-    Opening the cache deletes all but the newest `rows` entries. After a disk error, the cache warns
-    and disables itself.
+    Opening the cache deletes all but the newest `rows` entries. A damaged file is replaced by an
+    empty one. After another disk error, the cache warns and disables itself.
     """
 
     def __init__(self, folder: Path, rows: int = MAX_ROWS) -> None:
@@ -78,16 +79,25 @@ class JudgementCache:
         # Each machine gets a separate file, because SQLite's write-ahead log works on only one
         # machine, and machines may share a home directory.
         self.path = folder / f"judgements-{platform.node()}.sqlite"
+        self._rows = rows
+        self._open()
+
+    def _open(self) -> None:
         try:
-            folder.mkdir(parents=True, exist_ok=True)
-            self._database = sqlite3.connect(
-                self.path, WAIT_S, isolation_level=None, check_same_thread=False
-            )
+            self.path.parent.mkdir(parents=True, exist_ok=True)
+            try:
+                self._database = _connect(self.path, self._rows)
+            except sqlite3.Error as error:
+                if not _is_damage(error):
+                    raise
+                self._delete_files()
+                self._database = _connect(self.path, self._rows)
         except (OSError, sqlite3.Error) as error:
             self._disable(error)
-        for statement in ("PRAGMA journal_mode=WAL", "PRAGMA synchronous=NORMAL", TABLE):
-            self._execute(statement)
-        self._execute(DELETE_OLDEST, rows)
+
+    def _delete_files(self) -> None:
+        for suffix in ("", "-wal", "-shm"):
+            Path(f"{self.path}{suffix}").unlink(missing_ok=True)
 
     def get(self, key: str) -> Judgement | None:
         """Returns the judgement that is stored under `key`, or None if it has to be made again."""
@@ -120,7 +130,9 @@ class JudgementCache:
 
     def _fields(self, key: str) -> dict[str, Any] | None:
         rows = self._execute("SELECT judgement FROM judgements WHERE key = ?", key)
-        return dict(json.loads(rows[0][0])) if rows else None
+        with suppress(ValueError, TypeError):  # A damaged entry counts as missing.
+            return dict(json.loads(rows[0][0])) if rows else None
+        return None
 
     def _execute(self, statement: str, *values: Any) -> list[Any]:
         """Runs an SQL statement and returns its rows. A disabled cache returns no rows."""
@@ -128,7 +140,11 @@ class JudgementCache:
             try:
                 return self._database.execute(statement, values).fetchall()
             except sqlite3.Error as error:
-                self._disable(error)
+                if _is_damage(error):
+                    self._delete_files()
+                    self._open()
+                else:
+                    self._disable(error)
         return []
 
     def _disable(self, error: Exception) -> None:
@@ -138,3 +154,16 @@ class JudgementCache:
             "cache is slower, but gives the same verdicts",
             stacklevel=3,
         )
+
+
+def _connect(path: Path, rows: int) -> sqlite3.Connection:
+    """Opens or creates the cache's file, and deletes all but its newest `rows` entries."""
+    database = sqlite3.connect(path, WAIT_S, isolation_level=None, check_same_thread=False)
+    for statement in ("PRAGMA journal_mode=WAL", "PRAGMA synchronous=NORMAL", TABLE):
+        database.execute(statement)
+    database.execute(DELETE_OLDEST, (rows,))
+    return database
+
+
+def _is_damage(error: sqlite3.Error) -> bool:
+    return getattr(error, "sqlite_errorname", "").startswith(("SQLITE_CORRUPT", "SQLITE_NOTADB"))

@@ -54,7 +54,7 @@ class CompletionFormat:
 
     problem: Problem
     is_one_block: ClassVar[bool] = True
-    """Whether sampling may stop after the first code block. If it may not, extracted code and
+    """Whether sampling may stop after one code block. If it may not, extracted code and
     reference solutions keep their file labels and fences."""
 
     def extract(self, completion: str, language: str | None, wanted: Wanted) -> Extracted | None:

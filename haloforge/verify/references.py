@@ -58,6 +58,6 @@ def skip_warning(diagnostics: Mapping[str, str]) -> str | None:
         return None
     more = f" and {len(skipping) - 1} more of the checked problems" if len(skipping) > 1 else ""
     return (
-        f"warning: problem {skipping[0]}{more}: {diagnostics[skipping[0]]}, so wrong completions "
-        'may pass; add `"run_skipped": true` to such problems to run those tests'
+        f"warning: problem {skipping[0]}{more}: {diagnostics[skipping[0]]}, and they cannot all be "
+        "turned on for its reference, so wrong completions may pass"
     )

@@ -23,7 +23,7 @@ from haloforge.config import load_settings
 from haloforge.raft.cycle import raft
 from haloforge.raft.select import select
 from haloforge.raft.training_set import TrainingSet
-from haloforge.rollout.engine import end_of_block
+from haloforge.rollout.engine import Prompt, end_of_answer
 from haloforge.runtime.session import Session
 from haloforge.schema import JudgeName, Problem
 from haloforge.store.judged import FAULTLESS_OUTCOMES
@@ -177,6 +177,7 @@ def test_each_reference_is_a_right_completion_that_no_stop_rule_cuts(problems):
     for name in SERVED:
         task = Task(problems[name])
         text = task.reference_completion() + "\n"
-        assert task.stop == () or end_of_block(text) == len(text), name
+        prompt = Prompt([], awaited=task.awaited_block("auto"))
+        assert task.stop == () or end_of_answer(text, prompt) == len(text), name
         verdict = verifier.verify({"sample_id": name, "problem_id": name, "completion": text})
         assert verdict["outcome"] in FAULTLESS_OUTCOMES, verdict

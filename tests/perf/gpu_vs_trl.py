@@ -135,7 +135,6 @@ def ours(work):
             "raft.steps_per_cycle": 1,
             "raft.temperature": 1.0,
             "raft.learning_rate": RATE,
-            "raft.train_on_truncated": True,
         }
     words += ["--model", work.model, "--output", output, "--fresh"]
     words += [f"--set={name}={json.dumps(value)}" for name, value in settings.items()]

@@ -29,7 +29,7 @@ from transformers import (
     TrainingArguments,
 )
 
-from haloforge.rollout.engine import FENCE_LINE, block_is_open
+from haloforge.rollout.engine import FENCE_LINE, Prompt, must_continue
 from haloforge.schema import Problem
 from haloforge.tasks.chat import encode_example, end_of_turn_ids, render_prompt
 from haloforge.tasks.problems import answer_start
@@ -76,8 +76,8 @@ class AtFence(StoppingCriteria):
                              for row, end in enumerate(ends)])  # fmt: skip
 
     def _closed(self, input_ids, row):
-        return not block_is_open(
-            self._starts[row] + self._tokenizer.decode(input_ids[row, self._length :])
+        return not must_continue(
+            self._starts[row] + self._tokenizer.decode(input_ids[row, self._length :]), Prompt([])
         )
 
 

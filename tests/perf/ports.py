@@ -1,7 +1,7 @@
 """Checks of judge `calls` and `data port` on public problems. PORTS is a file that it wrote.
 
 python -m tests.perf.ports lookups PORTS [PROBLEMS_PER_LANGUAGE]
-python -m tests.perf.ports multipl_e ORIGINALS COMPLETIONS...
+python -m tests.perf.ports multipl_e PORTS|ORIGINALS COMPLETIONS...
 python -m tests.perf.ports verdict_time PORTS LANGUAGE
 python -m tests.perf.ports scaling PROBLEMS
 """
@@ -64,20 +64,25 @@ def _look_up(problem):
     return is_expected
 
 
-def multipl_e(originals, *files):
-    """Compares verdicts by ported calls with those by MultiPL-E's own tests. ORIGINALS is the
-    folder `datasets/originals` of nuprl/MultiPL-E. The files are inputs of `halo-forge verify`,
-    with MultiPL-E's names as `problem_id` and its tests as `test_code`."""
+def multipl_e(ports, *files):
+    """Compares verdicts by ported calls with those by MultiPL-E's own tests. In place of PORTS, the
+    folder `datasets/originals` of nuprl/MultiPL-E is ported. The files are inputs of `halo-forge
+    verify`, with MultiPL-E's names as `problem_id` and its tests as `test_code`."""
     with TemporaryDirectory() as folder, ThreadPoolExecutor(WORKERS) as pool:
-        source = Path(folder) / "originals.jsonl"
-        output = Path(folder) / "ports.jsonl"
-        write_jsonl(source, map(_original, sorted(Path(originals).glob("*.py"))))
-        port(str(source), output, [*HARNESSES], "statement", load_settings(None, {}, []))
-        ports = {each.problem_id: each for each in read_problems(str(output))}
+        if Path(ports).is_dir():
+            source = Path(folder) / "originals.jsonl"
+            write_jsonl(source, map(_original, sorted(Path(ports).glob("*.py"))))
+            ports = Path(folder) / "ports.jsonl"
+            port(str(source), ports, [*HARNESSES], "statement", load_settings(None, {}, []))
+        ports = {_key(each.problem_id, each.language): each for each in read_problems(str(ports))}
         for file in files:
             rows = map(json.loads, Path(file).read_text().splitlines())
             counts = Counter(pool.map(lambda row: _compare(row, ports), rows))
             print(Path(file).name, json.dumps(counts), flush=True)
+
+
+def _key(problem_id, language):
+    return re.search(r"\d+", problem_id)[0], language
 
 
 def _original(path):
@@ -94,7 +99,7 @@ def _original(path):
 
 
 def _compare(row, ports):
-    ported = ports.get(f"{row['problem_id']}/{row['language']}")
+    ported = ports.get(_key(row["problem_id"], row["language"]))
     if ported is None:
         return "not ported"
     fields = {name: row[name] for name in ("problem_id", "prompt", "language", "test_code")}
@@ -109,7 +114,7 @@ def _compare(row, ports):
         return "both pass" if has_passed else "both fail"
     said = ours["diagnostics"] if has_passed else theirs["diagnostics"]
     print(ported.problem_id, signature, theirs["outcome"], ours["outcome"], said[:400], flush=True)
-    return "differ"
+    return "only MultiPL-E passes" if has_passed else "only the port passes"
 
 
 def verdict_time(ports, language, count="30"):

@@ -3,7 +3,8 @@ al. 2023).
 
 A problem rarely says which inputs are valid. New inputs therefore keep the properties that all
 recorded inputs share: numbers keep their sign, sorted lists stay sorted, matrices stay rectangular,
-and a parameter that gives the length of another parameter still does so.
+lengths keep their difference, and a parameter that gives the length of another, or is within it,
+stays so.
 
 An input (`Arguments`) maps a function's parameter names to values. The recorded inputs are those
 with which a problem's tests call its reference solution. A `Type` has a `kind`, such as `list`, and
@@ -11,12 +12,14 @@ with which a problem's tests call its reference solution. A `Type` has a `kind`,
 """
 
 from collections.abc import Sequence
+from itertools import combinations, product
 from random import Random
 from typing import Any
 
 from haloforge.data.port.recording import Arguments
 from haloforge.languages.calls.signature import Signature, Type
 
+_SEQUENCES = (str, list, tuple)
 _ATTEMPTS_PER_INPUT = 4
 # Floats are changed by multiples of this step, which is exact even in floats of 32 bits.
 _FLOAT_STEP = 0.25
@@ -43,6 +46,7 @@ def mutated_inputs(
     recorded_values = {name: [each[name] for each in recorded] for name, _ in signature.parameters}
     lengths = _length_parameters(recorded_values)
     mutable = [(name, type_) for name, type_ in signature.parameters if name not in lengths]
+    rules = set.intersection(*map(_size_relations, recorded))
     inputs = {repr(each): each for each in recorded}
     attempts = count * _ATTEMPTS_PER_INPUT if mutable else 0
     for _ in range(attempts):
@@ -52,8 +56,24 @@ def mutated_inputs(
         for name, type_ in random.sample(mutable, random.randint(1, len(mutable))):
             arguments[name] = _mutated(arguments[name], type_, recorded_values[name], random)
         arguments |= {name: len(arguments[measured]) for name, measured in lengths.items()}
-        inputs.setdefault(repr(arguments), arguments)
+        if rules <= _size_relations(arguments):
+            inputs.setdefault(repr(arguments), arguments)
     return [*inputs.values()][len(recorded) :]
+
+
+def _size_relations(arguments: Arguments) -> set[str]:
+    """Returns what holds between the lengths of the arguments, and between them and integers."""
+    lengths = {name: len(each) for name, each in arguments.items() if isinstance(each, _SEQUENCES)}
+    integers = {name: each for name, each in arguments.items() if type(each) is int}
+    relations = {
+        f"len({one}) - len({other}) == {lengths[one] - lengths[other]}"
+        for one, other in combinations(lengths, 2)
+        if abs(lengths[one] - lengths[other]) <= 1
+    }
+    for name, sequence in product(integers, lengths):
+        if integers[name] <= lengths[sequence]:
+            relations.add(f"{name} <= len({sequence})")
+    return relations
 
 
 def _length_parameters(columns: dict[str, list[Any]]) -> dict[str, str]:
@@ -62,7 +82,7 @@ def _length_parameters(columns: dict[str, list[Any]]) -> dict[str, str]:
     lengths = {
         name: [len(value) for value in values]
         for name, values in columns.items()
-        if all(isinstance(value, str | list | tuple) for value in values)
+        if all(isinstance(value, _SEQUENCES) for value in values)
     }
     return {
         name: measured

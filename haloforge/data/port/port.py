@@ -28,13 +28,14 @@ from haloforge.languages.calls import harness_for
 from haloforge.schema import Problem, digest
 from haloforge.tasks.benchmark_problems import read_source
 from haloforge.tasks.suites import suite_of
+from haloforge.verify.settings import FLEET
 from haloforge.verify.toolchains import language_of
 from haloforge.verify.verifier import Verifier
 from haloforge.verify.workers.local import LocalPool
 
 # The key that marks a file as ported in its sidecar, the JSON file that records the file's origin.
 _RULE = "ported"
-_REVISION = 2  # Raise this if the findings change, so that a stopped command reuses no old ones.
+_REVISION = 3  # Raise this if the findings change, so that a stopped command reuses no old ones.
 Finding = PortedTests | str
 """The ported tests of a problem, or the reason why it cannot be ported to any language."""
 
@@ -92,6 +93,7 @@ def port(
         )
         left_out = {reason: len(ids) for reason, ids in result.left_out.items()}
         if not num_rows:
+            progress_file.unlink()  # The cause may be fixed before the command is repeated.
             reasons = "; ".join(
                 f"{count} left out, {'each ' if count > 1 else ''}because {why}"
                 for why, count in left_out.items()
@@ -136,10 +138,9 @@ def _findings(
 ) -> list[Finding]:
     """Returns the ported tests of each problem, or the reason why it has none. Each result is
     appended to `progress_file` as soon as it is known."""
-    keys = [
-        digest(__version__, _REVISION, problem.model_dump_json(), add_inputs, settings.seed)
-        for problem in problems
-    ]
+    verify = settings.verify.model_dump_json(exclude={*FLEET})
+    conditions = (__version__, _REVISION, add_inputs, settings.seed, verify)
+    keys = [digest(*conditions, problem.model_dump_json()) for problem in problems]
     known = _read_progress(progress_file)
     pending = [
         (key, problem) for key, problem in zip(keys, problems, strict=True) if key not in known

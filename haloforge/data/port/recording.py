@@ -168,9 +168,11 @@ class Reference:
         workplace = self._verifier.workplace(problem)
         try:
             judgement, printed = run_tests(solution, problem, workplace.sandbox, workplace.settings)
-        except ProblemFaultError:
+        except ProblemFaultError as error:
+            _require_modules(str(error))
             return None
         if judgement.outcome is not Outcome.PASSED:
+            _require_modules(judgement.diagnostics)
             return None
         calls = []
         for line in _REPORTED_CALL.findall(printed.decode(errors="replace")):
@@ -179,3 +181,11 @@ class Reference:
                 function, arguments, result = ast.literal_eval(parse_expression(line))
                 calls.append(Recorded(str(function), dict(arguments), result))
         return calls
+
+
+def _require_modules(diagnostics: str) -> None:
+    """Raises NotPortableError if a run has failed for lack of a module."""
+    if missing := re.search(r"No module named '([\w.]+)'", diagnostics):
+        raise NotPortableError(
+            f"it imports {missing[1]}, which the sandbox lacks (see the setting verify.python)"
+        )

@@ -299,7 +299,7 @@ class PartialSampler(CycleSampler):
         }
         for manifest in self._folder.archive_corrupt():
             self._session.report.say(
-                f"raft: {manifest} cannot be read; its samples are regenerated"
+                f"raft: {manifest} or one of its shards is damaged; they are regenerated"
             )
         for row in self._folder.rows():
             [sample] = row.sample.select(["cycle", "problem_id", "index"]).to_pylist()

@@ -15,7 +15,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, TypeVar, cast
 
-from haloforge.benchmark.results import RESULTS, Result, without_faulty_problems
+from haloforge.benchmark.results import RESULTS, Result, on_common_problems
 from haloforge.console.sanitize import clipped, visible
 from haloforge.console.secrets import redacted
 from haloforge.errors import InputError
@@ -103,7 +103,7 @@ def _comparable(results: Mapping[_Name, Result | None]) -> dict[_Name, Result]:
     """
     existing = {name: result for name, result in results.items() if result}
     with suppress(InputError):
-        return without_faulty_problems(existing)
+        return on_common_problems(existing)
     return existing
 
 

@@ -84,7 +84,7 @@ class SampleStore:
         count as missing. Samples whose verdict is an infrastructure error are judged again."""
         for manifest in archive_corrupt(self.folder):
             self.session.report.say(
-                f"{self.title}: {manifest} cannot be read; its samples are regenerated"
+                f"{self.title}: {manifest} or one of its shards is damaged; they are regenerated"
             )
         unjudged_ids = frozenset(lost_ids(self.folder))
         if unjudged_ids:

@@ -34,11 +34,11 @@ _LAUNCH_COMMAND = re.compile(
     r"|(?:^|\| ?)(?:\./\w|(?:(?:ba)?sh|source|lua[\d.]*|tsc|ts-node|node|mcs|csc|mono|ruby|perl|php"
     r"|Rscript|julia) [\w./-]+\.\w+\b)"
 )
-# `_READS` matches words that suggest that code reads input, and `_PRINTS` that it prints.
+# `_READS` matches words that suggest that code reads input, and `MAY_PRINT` that it prints.
 _READS = re.compile(
     r"(?i)read(?!only)|stdin|\bgets\b|mapfile|io\.lines|scan|<>|\b(?:awk|cat|tr|sed)\b"
 )
-_PRINTS = re.compile(r"(?i)print|echo|write|\blog\b|puts|\b(?:say|cat|awk|sed|bc)\b")
+MAY_PRINT = re.compile(r"(?i)print|echo|write|\blog\b|puts|\b(?:say|cat|awk|sed|bc)\b")
 # Matches a call, an assignment or shell syntax, which a program's output usually lacks.
 _CODE = re.compile(r"\w\(|[=|$]|<-")
 # Matches a sign that code is incomplete: it begins with a dot, comma or closing bracket, or a line
@@ -112,9 +112,9 @@ def _rank(
     is_launch_command = not defined_names and bool(_LAUNCH_COMMAND.search(code))
     is_fragment = bool(_FRAGMENT.search(code))
     has_csharp_main = wants_program and "Main" in defined_names
-    does_io = wants_program and bool(_READS.search(masked_code) and _PRINTS.search(masked_code))
+    does_io = wants_program and bool(_READS.search(masked_code) and MAY_PRINT.search(masked_code))
     is_usage_example = not tested_names and bool(_helpers(candidates, index))
-    is_program_output = not (_CODE.search(code) or _PRINTS.search(code))
+    is_program_output = not (_CODE.search(code) or MAY_PRINT.search(code))
     is_excerpt = any(lines < other.lines for other in candidates)
     return (
         len(tested_names),

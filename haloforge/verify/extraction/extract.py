@@ -173,7 +173,7 @@ def extract(completion: str, language: str | None, wanted: Wanted = PROGRAM) -> 
     if not non_empty:
         return _extract_unfenced(text, language, wanted)
     code_blocks = [
-        (block, lang) for block in non_empty if (lang := _block_language(block, language))
+        (block, lang) for block in non_empty if (lang := block_language(block, language))
     ]
     candidates = [
         (replace(block, code=_dedented(block.code, lang, wanted)), lang)
@@ -320,7 +320,7 @@ def _is_excerpt(codes: Sequence[str], index: int) -> bool:
     return any(lines < {line.strip() for line in code.splitlines()} for code in codes)
 
 
-def _block_language(block: Block, expected: str | None) -> str | None:
+def block_language(block: Block, expected: str | None) -> str | None:
     """Returns the language in which to judge a block, or None if the block is not code in the
     `expected` language."""
     tag_language = language_of(block.tag)

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from haloforge.languages.sql_clauses import first_statement, words
-from haloforge.verify.extraction.blocks import blocks
+from haloforge.verify.extraction.blocks import Block, blocks
 
 _MAX_CANDIDATES = 50  # Only this many of the last blocks or queries are considered.
 _MAX_PROSE = 20_000  # Only this many of the last characters of prose are searched.
@@ -79,14 +79,15 @@ def query_in(text: str) -> str | None:
     return _best_query(text)
 
 
+def holds_query(block: Block) -> bool:
+    """Returns whether a code block may be SQL by its tag, and begins like a query."""
+    return bool(_SQL_FENCE_TAG.fullmatch(block.tag)) and _is_query(block.code)
+
+
 def _best_query(text: str) -> str | None:
     """Returns the query that looks most complete, or None. Code blocks have priority over prose."""
     fenced = [block for block in blocks(text) if block.code.strip()][-_MAX_CANDIDATES:]
-    candidates = [
-        _Candidate(block.code, block.closed)
-        for block in fenced
-        if _SQL_FENCE_TAG.fullmatch(block.tag) and _is_query(block.code)
-    ]
+    candidates = [_Candidate(block.code, block.closed) for block in filter(holds_query, fenced)]
     if not candidates:  # No block has a query, so the prose around the blocks is searched.
         for block in reversed(fenced):
             text = text[: block.start] + text[block.end :]

@@ -4,9 +4,9 @@ A failed test raises an exception or aborts, so MultiPL-E trusts the exit status
 must also print a random number after its last test, so that it cannot pass by exiting early with
 status 0.
 
-The solution runs in the same process as its tests. It can therefore cheat by reading the number
-from its own file, or by redefining the assertions. Use this judge for benchmarks, and train with
-the `calls` judge, which compares a function's results outside the program's sandbox.
+The solution runs in the same process as its tests. `canaries.py` exposes redefined assertions, but
+a solution can still cheat by reading the number from its own file. Training therefore needs the
+judge `calls`, which compares a function's results outside the program's sandbox.
 """
 
 import re
@@ -19,6 +19,7 @@ from haloforge.sandbox.process import RunResult
 from haloforge.schema import Outcome, Problem
 from haloforge.verify.extraction.extract import MULTIPL_E_TAG, Extracted
 from haloforge.verify.judges.assertions import failed_assertion
+from haloforge.verify.judges.canaries import canary_tests
 from haloforge.verify.judges.compilation import compile_answer, run_command
 from haloforge.verify.judges.judgement import Judgement, failure, is_repeatable_run
 from haloforge.verify.judges.needs import missing_library
@@ -29,6 +30,7 @@ from haloforge.verify.toolchains import Toolchain
 
 FAILED_TEST = re.compile(rb"(?i)\bassertion|assertionerror|^\s*--- FAIL", re.M)
 """Matches the output of a failed assertion, which counts as a wrong answer and not as a crash."""
+DISARMED = "the tests also pass if they expect wrong results, so the program has disabled them"
 _CONTEXT_BEFORE = 5
 _CONTEXT_AFTER = 1
 """If the secret number is printed with this many characters of the source before and after it, the
@@ -45,6 +47,25 @@ def judge_program(
     """Compiles and runs the solution and the problem's `test_code` as one program, which counts as
     one test. `answer` is the code that was extracted from a completion, and `toolchain` holds the
     commands that build and run it. Raises ProblemFaultError if the tests' form cannot be run."""
+    judgement = _run_with_tests(answer, toolchain, problem, sandbox, settings)
+    if judgement.outcome is not Outcome.PASSED:
+        return judgement
+    for tests in canary_tests(answer.code, problem.test_code or "", LANGUAGES[toolchain.language]):
+        canary = problem.model_copy(update={"test_code": tests})
+        if _run_with_tests(answer, toolchain, canary, sandbox, settings).outcome is Outcome.PASSED:
+            return replace(
+                judgement, outcome=Outcome.WRONG_ANSWER, tests_passed=0, diagnostics=DISARMED
+            )
+    return judgement
+
+
+def _run_with_tests(
+    answer: Extracted,
+    toolchain: Toolchain,
+    problem: Problem,
+    sandbox: Sandbox,
+    settings: VerifySettings,
+) -> Judgement:
     secret = secrets.token_hex(16)
     language = LANGUAGES[toolchain.language]
     # `with_tests` joins the solution and the tests into one program. The tag MULTIPL_E_TAG asks for

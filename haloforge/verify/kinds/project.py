@@ -6,6 +6,7 @@ correct solution.
 """
 
 import re
+from contextlib import suppress
 from functools import partial
 
 from haloforge.errors import AT_FAULT, InputError, ProblemFaultError
@@ -19,7 +20,7 @@ from haloforge.verify.judges import Judgement
 from haloforge.verify.kinds.base import JUDGED_BY, Judge, JudgeContext, Run, Trial, with_prelude
 from haloforge.verify.kinds.programs import PYTHON_STUB, FunctionJudge
 from haloforge.verify.project.commands import runner_of
-from haloforge.verify.project.judge import Project
+from haloforge.verify.project.judge import ExpectedTests, Project
 from haloforge.verify.workplaces import Workplace
 
 # Matches a name that a prompt mentions as code: after a backtick, or before a parenthesis.
@@ -55,6 +56,9 @@ class ProjectJudge(Judge):
             # `get_baseline` runs the tests on the reference only once, and caches those that pass.
             get_baseline = partial(context.remembered, key, partial(project.baseline, reference))
             if not problem.function:
+                all_tests = partial(_baseline_with_skipped, project, reference)
+                if expected := context.remembered(f"{key} with skipped", all_tests):
+                    return project.with_skipped_tests().judge(answer.code, expected)
                 return project.judge(answer.code, get_baseline())
             # If the problem asks for one function, its tests were chosen because the reference
             # passes them. The reference is then run only after a failure, which raises an error if
@@ -103,3 +107,12 @@ class ProjectJudge(Judge):
             return PROGRAM
         names = names_of(problem.reference.get(language, ""), language)
         return Wanted(frozenset(names or _NAME_IN_PROMPT.findall(problem.turns()[-1]["content"])))
+
+
+def _baseline_with_skipped(project: Project, reference: str) -> ExpectedTests | None:
+    """Returns the tests that the reference passes if the project's skipped tests are turned on.
+    Returns None if there are none, or if it then fails. Exercises often skip all but one test."""
+    if project.skips_tests:
+        with suppress(ProblemFaultError):
+            return project.with_skipped_tests().baseline(reference)
+    return None

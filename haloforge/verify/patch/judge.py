@@ -39,6 +39,7 @@ from haloforge.verify.patch.protected import Protected
 from haloforge.verify.project.builds import BuildCache, build_cache
 from haloforge.verify.project.judge import ExpectedTests, Project, Run, SuiteResult
 from haloforge.verify.project.pytest_setup import LISTED
+from haloforge.verify.project.python_checks import HIDDEN
 from haloforge.verify.project.runner import HOW_TO_INSTALL, TestResult, split_variables
 from haloforge.verify.project.typescript import type_errors
 from haloforge.verify.storage.outputs import NO_OUTPUTS, CachedOutputs
@@ -54,6 +55,7 @@ SLOW_MS = 4000
 """If all tests together take longer than this, the `fail_to_pass` tests may be run first."""
 _EARLY_SHARE = 0.3
 """The `fail_to_pass` tests are run first only if they take less than this share of the time."""
+_PYTHON_TESTS = re.compile(r"(?:.*/)?(?:test[^/]*|[^/]*_tests?)\.py")
 _NO_FILE = ""  # This stands for the path of a test whose name does not begin with a file.
 
 
@@ -70,6 +72,8 @@ class Baseline(NamedTuple):
     fails_early: bool = False
     """Whether the `fail_to_pass` tests are run alone first, which rejects most wrong completions
     quickly."""
+    secret_files: Sequence[str] = ()
+    """The files with hidden tests that the project's code must not open."""
 
 
 NO_BASELINE = Baseline()
@@ -239,13 +243,17 @@ class PatchedProject(Project):
     def measure(self) -> Baseline:
         """Runs the tests with the reference and on the unchanged project, and returns the baseline.
         Raises ProblemFaultError unless the reference passes and the unchanged project fails."""
-        baseline = NO_BASELINE
+        # A test may give its own file to the project as an example.
+        secret_files = [
+            path
+            for path, content in self._hidden.items()
+            if isinstance(content, bytes)
+            and _PYTHON_TESTS.fullmatch(path)
+            and (self.fix or b"__file__" not in content)
+        ]
+        baseline = Baseline(secret_files=secret_files)
         if self.fix:  # First, the reference must pass.
-            # A listed name may match several tests, and `required` says which of them must pass.
-            # That is not known before this run, so with `required=()` one passing match is enough.
-            both_lists = replace(self._lists, required=())
-            judgement, expected = self._judge_reference(partial(self._run, self.fix, both_lists))
-            baseline = Baseline(expected, judgement.run_ms)
+            baseline = self._measure_reference(secret_files)
         # Second, the project must fail without any change.
         fail_to_pass = Lists(self._lists.fail_to_pass, required=baseline.expected)
         unchanged_run = self._run({}, fail_to_pass, max_wall_s=_time_limit_s(baseline))
@@ -262,7 +270,22 @@ class PatchedProject(Project):
         if knows_required_tests or not self._runner.runs_once:
             return baseline
         tests = unchanged_run.tests.values()
-        return Baseline(present=[_without_parameters(test.name) for test in tests if test.name])
+        present = [_without_parameters(test.name) for test in tests if test.name]
+        return baseline._replace(present=present)
+
+    def _measure_reference(self, secret_files: Sequence[str]) -> Baseline:
+        """Runs the reference. If it fails without the `secret_files`, none is kept secret."""
+        # A listed name may match several tests, and `required` says which of them must pass. That
+        # is not known before this run, so with `required=()` one passing match is enough.
+        both_lists = replace(self._lists, required=())
+        run_tests = partial(self._run, self.fix, both_lists, secret_files=secret_files)
+        try:
+            judgement, expected = self._judge_reference(run_tests)
+        except ProblemFaultError:
+            if not secret_files:
+                raise
+            return self._measure_reference(secret_files=())
+        return Baseline(expected, judgement.run_ms, secret_files=secret_files)
 
     def _check_unchanged_run(self, run: Run, lists: Lists, baseline: Baseline) -> None:
         """Raises ProblemFaultError if the unchanged project passes, or lacks a library."""
@@ -324,7 +347,7 @@ class PatchedProject(Project):
                 run = self._run(changes, only_fail_to_pass, max_wall_s=_time_limit_s(baseline))
                 if run.named("failed"):
                     return run
-            run = self._run(changes, lists, token, _time_limit_s(baseline))
+            run = self._run(changes, lists, token, _time_limit_s(baseline), baseline.secret_files)
             return _with_vanished_tests_skipped(run, baseline.present)
 
         judgement, _ = self._run_and_judge(run_tests, baseline.expected)
@@ -341,7 +364,12 @@ class PatchedProject(Project):
         return self._runner.precompiled(self._tree, self._place)
 
     def _run(
-        self, changes: Changes, lists: Lists, token: str = "", max_wall_s: float = math.inf
+        self,
+        changes: Changes,
+        lists: Lists,
+        token: str = "",
+        max_wall_s: float = math.inf,
+        secret_files: Sequence[str] = (),
     ) -> Run:
         """Runs the tests once with these changes and the hidden tests. Changes to protected files
         and to inline tests are undone. The result has only the tests in `lists`, unless these are
@@ -353,6 +381,8 @@ class PatchedProject(Project):
         if self._problem.run_skipped:  # Turn on the tests that the project has marked as skipped.
             tree = edited(tree, self._runner.unskipped)
         tree = self._marked_tree(tree, token) | self._precompiled
+        if secret_files:
+            tree[HIDDEN] = json.dumps(secret_files).encode()
         if not lists.names:
             return self._launch(tree, [*sources], token, max_wall_s)
         # This file tells pytest to run only the listed tests.

@@ -163,6 +163,15 @@ class Project:
         if self._problem.run_skipped:
             self._tree = edited(self._tree, self._runner.unskipped)
 
+    @property
+    def skips_tests(self) -> bool:
+        """Whether the project marks some tests to be always skipped."""
+        return edited(self._tree, self._runner.unskipped) != self._tree
+
+    def with_skipped_tests(self) -> "Project":
+        """Returns the same project with those tests turned on."""
+        return Project(self._problem.model_copy(update={"run_skipped": True}), self._place)
+
     def judge(self, code: str, expected: ExpectedTests | None = None) -> Judgement:
         """Runs the tests on `code`, and returns the judgement.
 

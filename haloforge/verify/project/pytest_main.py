@@ -26,6 +26,7 @@ from haloforge.verify.project.python_checks import REQUEST as REQUEST
 from haloforge.verify.project.python_checks import (
     Comparisons,
     exit_status,
+    hide_tests,
     marked,
     open_report,
     take_request,
@@ -171,6 +172,8 @@ def main() -> int:
     # If the project is pytest or one of its dependencies, import the project's copy.
     if request["provides_pytest"]:
         sys.path[:0] = roots
+    else:
+        hide_tests()
     sys.path.append(str(Path(BUNDLE).absolute()))
     # This plugin selects and names the cases of parametrized tests by their position, because their
     # ids may differ between runs.

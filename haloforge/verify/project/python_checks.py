@@ -26,6 +26,8 @@ REPORT_FD = 100
 so that the tests' prints cannot mix with the report."""
 ALWAYS_EQUAL_TEST = "no object of the solution equals everything"
 """The name of a pseudo-test that fails if the solution has an `__eq__` that is always true."""
+HIDDEN = ".haloforge-hidden.json"
+"""The name of an optional JSON file with the paths of tests that the project must not read."""
 _MAX_MESSAGE_CHARACTERS = 2000
 _NEWEST_CLASSES = 20  # Before Python 3.8, this many new classes are searched for an `__eq__`.
 
@@ -49,6 +51,38 @@ def open_report() -> "Callable[[str, str, str], None]":
         output.write(json.dumps([name, status, message[:_MAX_MESSAGE_CHARACTERS]]) + "\n")
 
     return send
+
+
+def hide_tests() -> None:
+    """Makes it an error for the project's code to open a file that HIDDEN lists. Imports, the test
+    runner and those files themselves still may. This needs Python 3.8."""
+    if not (Path(HIDDEN).exists() and hasattr(sys, "addaudithook")):
+        return
+    root = Path.cwd()
+    hidden = [root / name for name in json.loads(Path(HIDDEN).read_text())]
+
+    def is_hidden(path: Path) -> bool:
+        try:
+            return any(map(path.samefile, hidden))
+        except (OSError, ValueError):  # The path may start at another folder's descriptor.
+            return any(path.name == each.name for each in hidden)
+
+    def is_project_asking() -> bool:
+        frame: Any = sys._getframe()
+        while frame and frame.f_code.co_name != "_load_unlocked":  # That function runs an import.
+            source = root / frame.f_code.co_filename
+            if root in source.parents and source.is_file():
+                return source not in hidden
+            frame = frame.f_back
+        return False
+
+    def check(event: str, arguments: "tuple[Any, ...]") -> None:
+        if event != "open" or isinstance(arguments[0], int):
+            return
+        if is_hidden(Path(os.fsdecode(arguments[0]))) and is_project_asking():
+            raise PermissionError("the project's code must not read the hidden tests")
+
+    sys.addaudithook(check)
 
 
 def unittest_assertions_work() -> bool:

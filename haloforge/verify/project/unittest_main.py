@@ -27,6 +27,7 @@ from haloforge.verify.project.pytest_setup import LISTED, activate, aliases, imp
 from haloforge.verify.project.python_checks import (
     Comparisons,
     exit_status,
+    hide_tests,
     marked,
     open_report,
     take_request,
@@ -183,6 +184,7 @@ def main() -> int:
     roots = import_roots(request)
     _record_runs(request.pop("token"), send)
     sys.path[:0] = roots
+    hide_tests()
     # Create a virtual environment, so that child processes import the same modules.
     activate(request, roots)
     # Django must not start parallel workers, whose results would not be recorded.

@@ -11,6 +11,7 @@ from typing import Any
 import sqlglot
 from sqlglot import exp
 
+CONSTANT = "states its result as a constant instead of reading it"
 MAX_CHARACTERS = 10_000
 """The maximum length of a query that is checked for constants. It is limited because the query is
 parsed outside the sandbox."""
@@ -28,7 +29,7 @@ def constant_fault(query: str, tables: Collection[str], columns: Collection[str]
         is_read = _Origins(tree, tables, columns).returns_data(tree, "*")
     except (sqlglot.errors.SqlglotError, RecursionError):
         return "cannot be parsed, so it is not checked for constants"
-    return "" if is_read else "states its result as a constant instead of reading it"
+    return "" if is_read else CONSTANT
 
 
 class _Origins:

@@ -223,8 +223,8 @@ class Reward(Rule):
 class ExpectedRows(Rule):
     """Compares a query's result with known rows, in any order of rows and columns.
 
-    Without a reference query there are no variations of the database, so the query's text is
-    checked to make sure that it does not hard-code its result.
+    Without a reference query, other data has no expected result. So the query is only checked to
+    make sure that it does not hard-code its result.
     """
 
     def __init__(self, rows: Sequence[Sequence[object]], runner: Runner) -> None:
@@ -254,11 +254,14 @@ class ExpectedRows(Rule):
         return rows_match_rankings([(with_numbers(table, notation).rows, ranking)])
 
     def fault(self, query: str, found: Sequence[Table]) -> str:
-        # This import is deferred because sqlglot is slow to import.
-        from haloforge.verify.sql.constants import constant_fault
+        # These imports are deferred because sqlglot is slow to import.
+        from haloforge.verify.sql.constants import CONSTANT, constant_fault
+        from haloforge.verify.sql.disguises import is_disguised_constant
 
-        tables = [name for name in found[0].reads if not name.startswith(_BUILT_IN_TABLE_PREFIXES)]
-        return self.difference(found) or constant_fault(query, tables, found[0].read_columns)
+        [result] = found
+        tables = [name for name in result.reads if not name.startswith(_BUILT_IN_TABLE_PREFIXES)]
+        reason = self.difference(found) or constant_fault(query, tables, result.read_columns)
+        return reason or (CONSTANT if is_disguised_constant(query, result, self._runner) else "")
 
 
 RULES: dict[str, type[Rule]] = {"spider": Spider, "bird": Bird}

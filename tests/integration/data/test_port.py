@@ -8,6 +8,7 @@ from click.testing import CliRunner
 
 from haloforge.cli.main import cli
 from haloforge.data.port import port as porting
+from haloforge.data.port import recording
 from haloforge.data.sources import find_source
 from haloforge.errors import InputError
 from haloforge.tasks.problems import read_problems
@@ -227,3 +228,20 @@ def test_the_order_in_which_a_result_was_filled_does_not_reach_the_file(tmp_path
     _, output = port(source, "--to", "rust")
     results = [result for _, result in read_problems(str(output))[0].calls()]
     assert len(results) > 2 and all([*result] == sorted(result, key=repr) for result in results)
+
+
+def test_a_missing_module_is_named_and_is_no_obstacle_once_it_is_there(tmp_path, monkeypatch):
+    source = jsonl(tmp_path / "p.jsonl", [row("a", f"import absent\n{TOTAL}", test_code=ASSERTS)])
+    with pytest.raises(InputError, match="it imports absent, which the sandbox lacks"):
+        port(source, "--to", "rust")
+    monkeypatch.setattr(recording, "with_prelude", lambda *_: TOTAL)  # as if it were installed
+    assert len(port(source, "--to", "rust")[1].read_text().splitlines()) == 1
+
+
+def test_new_inputs_keep_equal_lengths_and_an_index_within_its_list(tmp_path):
+    code = "def f(a, b, k): return sum(x * y for x, y in zip(a[:k], b))"
+    tests = "assert f([1, 2], [3, 4], 1) == 3\nassert f([5, 6, 7], [1, 1, 2], 3) == 25"
+    _, output = port(jsonl(tmp_path / "p.jsonl", [row("a", code, test_code=tests)]), "--to", "go")
+    [problem] = read_problems(str(output))
+    inputs = [call.arguments for call in problem.calls()]
+    assert len(inputs) == 20 and all(k <= len(a) == len(b) for a, b, k in inputs)

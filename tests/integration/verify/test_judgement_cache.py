@@ -1,6 +1,7 @@
 """What was judged is not run again, unless it may end otherwise."""
 
 import shutil
+import sqlite3
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -176,15 +177,24 @@ def test_the_newest_are_kept(folder):
     assert [number for number in range(10) if shorter.get(str(number)) == kept] == [6, 7, 8, 9]
 
 
-def test_a_broken_file_is_left_out(folder, monkeypatch):
+def test_a_damaged_file_is_replaced(folder):
     path = JudgementCache(folder).path
     for file in folder.iterdir():  # its log too, which would mend it
         file.unlink()
     path.write_bytes(b"no database" * 1000)
-    with pytest.warns(UserWarning, match="judging without a cache"):
-        counted = Counted(monkeypatch, ADD)
-    assert counted.judge(RIGHT)["outcome"] == Outcome.PASSED
-    assert path.read_bytes().startswith(b"no database")
+    kept = Judgement(Outcome.COMPILED)
+    JudgementCache(folder).put("key", kept)
+    assert JudgementCache(folder).get("key") == kept
+
+
+def test_a_damaged_entry_is_a_miss(folder):
+    cache, kept = JudgementCache(folder), Judgement(Outcome.COMPILED)
+    cache.put("key", kept)
+    with sqlite3.connect(cache.path) as database:
+        database.execute("UPDATE judgements SET judgement = substr(judgement, 1, 20)")
+    assert cache.get("key") is None
+    cache.put("key", kept, needs_second_run=True)
+    assert cache.get("key") == kept
 
 
 def test_keys_tell_parts_apart():

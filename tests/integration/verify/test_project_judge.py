@@ -174,16 +174,17 @@ TURNED_OFF = {
 
 
 @pytest.mark.parametrize("runner", EXAMPLES)
-def test_skipped_tests_are_named_and_can_be_run(runner):
+def test_skipped_tests_are_run_if_the_reference_passes_them(runner):
     example = EXAMPLES[runner]
     files = {
         name: text.replace(*TURNED_OFF[runner]) for name, text in example.fields["files"].items()
     }
     fields = {**example.fields, "files": files}
-    verdict = judged({**fields, "reference": example.right}, example.wrong)
-    assert '"run_skipped": true' in skip_warning({"p": verdict["diagnostics"]})
-    verdict = judged({**fields, "run_skipped": True}, example.wrong)
-    assert counts(verdict) == ("wrong_answer", 1, 2), verdict["diagnostics"]
+    for more in ({"reference": example.right}, {"run_skipped": True}):
+        verdict = judged({**fields, **more}, example.wrong)
+        assert counts(verdict) == ("wrong_answer", 1, 2), verdict["diagnostics"]
+    verdict = judged({**fields, "reference": example.wrong}, example.wrong)
+    assert "wrong completions may pass" in skip_warning({"p": verdict["diagnostics"]})
 
 
 @pytest.mark.parametrize("path", [".meta/example.py", "answers/add.py"])

@@ -3,7 +3,7 @@
 import pytest
 
 from haloforge.benchmark.compare import differences
-from haloforge.benchmark.results import without_faulty_problems
+from haloforge.benchmark.results import on_common_problems
 from haloforge.benchmark.scoring import score
 from haloforge.cli.render.tables import results_table
 from haloforge.config import load_settings
@@ -84,7 +84,7 @@ def test_a_problem_whose_tests_are_at_fault_is_left_out_for_all_models():
         assert told in results_table({"toy": found})
     did_not = result([*rows, judged(1, 0, "compile_error"), judged(1, 1, "infra_error")])
     assert (did_not.at_fault, did_not.complete, did_not.measures["pass@1"].mean) == ([], False, 0.5)
-    same = without_faulty_problems({"a": did_not, "b": got_there})
+    same = on_common_problems({"a": did_not, "b": got_there})
     assert same["b"] is got_there
     assert (same["a"].at_fault, same["a"].complete) == (["p1"], True)
     assert same["a"].measures == got_there.measures
@@ -92,7 +92,7 @@ def test_a_problem_whose_tests_are_at_fault_is_left_out_for_all_models():
     other = result([judged(0, 0, "problem_error"), judged(1, 0, "passed")])
     for nothing in (
         lambda: result([judged(0, 0, "problem_error")]),
-        lambda: without_faulty_problems({"a": got_there, "b": other}),
+        lambda: on_common_problems({"a": got_there, "b": other}),
     ):
         with pytest.raises(InputError, match=r"no problem is left to .* at fault: p0"):
             nothing()

@@ -44,6 +44,10 @@ def told(error, monkeypatch, capsys):
             "runs/raft/cycle_1/samples/000001.parquet: No space left on device; free some disk "
             "space, and repeat the command to resume",
         ),
+        (
+            Exception("No space left on device (os error 28)"),  # as tokenizers raises it
+            "No space left on device; free some disk space, and repeat the command to resume",
+        ),
         (PermissionError(13, "Permission denied"), "Permission denied"),
         (ConnectionError("no Ray at 10.0.0.1\nlook at its logs"), "no Ray at 10.0.0.1"),
         (TimeoutError(), "TimeoutError"),

@@ -51,7 +51,9 @@ def asks_with_the_system_prompt(tokenizer, template):
     return text(ASKED).startswith(f"<|im_start|>system\n{SYSTEM}<|im_end|>") and "brief" not in own
 
 
-@pytest.mark.parametrize(("quantization", "error"), [("F16", 0.005), ("Q8_0", 0.08)])
+@pytest.mark.parametrize(
+    ("quantization", "error"), [("F32", 0.001), ("F16", 0.005), ("Q8_0", 0.08)]
+)
 def test_the_file_computes_what_the_adapter_does(adapter, tmp_path, quantization, error):
     done = exported(adapter, tmp_path / "m.gguf", quantization)
     tensors = gguf.GGUFReader(done.output).tensors
@@ -145,3 +147,9 @@ def test_the_converter_is_quoted_by_its_error_and_not_its_source(tmp_path):
     (tool := tmp_path / "convert.py").write_text("raise FileNotFoundError('no ' + 'pieces')")
     with pytest.raises(ResourceError, match="failed: FileNotFoundError: no pieces"):
         convert(str(tool), tmp_path, tmp_path / "m.gguf", "F16", "m")
+
+
+def test_by_default_a_small_update_is_not_rounded_away(adapter, tmp_path):
+    small = random_adapter(adapter.with_name("base"), tmp_path / "small", seed=0, std=1e-4)
+    assert exported(adapter, tmp_path / "a.gguf", None).quantization == "F16"
+    assert exported(small, tmp_path / "b.gguf", None).quantization == "F32"

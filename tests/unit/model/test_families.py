@@ -27,8 +27,8 @@ from haloforge.plan.shape import shape_of
 from haloforge.rollout.engine import (
     EngineSpec,
     Prompt,
-    block_is_open,
     marks_reasoning_with_special_tokens,
+    must_continue,
 )
 from haloforge.rollout.policy_swap import layers_outside
 from haloforge.rollout.settings import RolloutSettings, Sampling
@@ -252,9 +252,10 @@ def test_a_template_s_options_are_defaults_that_are_saved_with_it(base, tmp_path
 )
 def test_a_draft_in_a_channel_is_not_the_answer(opening, closing):
     draft = f"{opening}Try\n```python\nprint(1)\n```\n"
-    assert block_is_open(draft) and extract(draft, "python") is None
+    assert must_continue(draft, Prompt([])) and extract(draft, "python") is None
     whole = f"{draft}No.{closing}{ANSWER}\n"
-    assert not block_is_open(whole) and extract(whole, "python").code.strip() == "print(7)"
+    assert not must_continue(whole, Prompt([]))
+    assert extract(whole, "python").code.strip() == "print(7)"
 
 
 def test_reasoning_is_trained_in_the_template_s_own_channel():

@@ -146,10 +146,14 @@ def test_a_run_with_too_few_samples_resumes_with_a_lower_minimum(tmp_path, monke
     assert run.drawn == [1] and run.adapters == ["cycle_1_final"]
 
 
-@pytest.mark.parametrize("stops", [True, False])
-def test_long_completions_that_stop_at_their_first_block_get_a_warning(begin, stops, capsys):
-    begin("rollout.max_tokens=8000", "rollout.max_model_len=9000", f"rollout.stop_at_fence={stops}")
-    assert ("rollout.stop_at_fence=false" in capsys.readouterr().err) == stops
+def test_a_run_that_left_out_truncated_completions_still_does(begin):
+    run_id = begin("raft.objective=grpo", "raft.train_on_truncated=false").run_id
+    resumed = begin("raft.objective=grpo")
+    assert resumed.run_id == run_id and not resumed.config.keeps_truncated
+    with pytest.raises(InputError, match="train_on_truncated"):
+        begin("raft.objective=grpo", "raft.train_on_truncated=true")
+    begin("raft.objective=grpo", fresh=True)
+    assert begin("raft.objective=grpo").config.keeps_truncated
 
 
 @pytest.mark.parametrize("end", ["<|im_end|>", "<|endoftext|>"])

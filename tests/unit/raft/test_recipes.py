@@ -14,7 +14,7 @@ from haloforge.raft.schedule import schedule_of
 from haloforge.raft.select import select
 from haloforge.store.layout import CycleFolder
 from haloforge.store.shards import committed_keys
-from haloforge.train.objectives import DrGrpo
+from haloforge.train.objectives import Dapo, DrGrpo
 from haloforge.train.settings import TrainSettings
 from haloforge.verify.settings import VerifySettings
 from tests.support.builders.raft_runs import Row, problem, write_cycle
@@ -62,10 +62,14 @@ def test_the_length_penalty_is_that_of_trl():
 @pytest.mark.parametrize(
     "given, expected",
     [
-        ({}, {"a0": 0.5}),
-        ({"train_on_truncated": True}, {"a0": 0.5, "a1": -0.5}),
-        ({"overlong_buffer": 20}, {"a0": 1.0, "b0": 0.25, "b1": -0.25}),
-        ({"kl_coef": 0.1}, {"a0": 0.5, "b0": 0.0, "b1": 0.0}),
+        ({}, {"a0": 0.5, "a1": -0.5}),
+        ({"train_on_truncated": False}, {"a0": 0.5}),
+        ({"overlong_buffer": 20}, {"a0": 1.0, "a1": -1.0, "b0": 0.25, "b1": -0.25}),
+        (
+            {"overlong_buffer": 20, "problems_per_cycle": 2, "max_refills": 1},
+            {"a0": 1.0, "a1": -1.0},
+        ),
+        ({"kl_coef": 0.1}, {"a0": 0.5, "a1": -0.5, "b0": 0.0, "b1": 0.0}),
     ],
 )
 def test_the_samples_and_advantages_that_are_trained_on(tmp_path, given, expected):
@@ -133,3 +137,12 @@ def test_a_short_run_warms_up_for_more_than_one_step(cycles, ratio, expected):
     training = TrainSettings(learning_rate=6e-4, warmup_ratio=ratio, schedule="constant")
     rates = [1e4 * schedule.training(training, cycle, 8).learning_rate for cycle in (1, 2, 3)]
     assert rates == pytest.approx(expected)
+
+
+@pytest.mark.parametrize("more", [{"overlong_buffer": 20}, {"partial_credit": 0.5}])
+def test_refilling_trains_on_no_group_of_wrong_programs(tmp_path, more):
+    rows = [Row("a", index, 0.5) for index in range(7)]
+    write_cycle(tmp_path, 1, [*rows, Row("a", 7, 0.0, finish="length", tokens=100)])
+    tested = [problem("a").model_copy(update={"judge": "stdio"})]
+    config = RaftSettings(**REFILLED, **more)
+    assert select(tmp_path, 1, tested, config, VerifySettings(), 0, Dapo(max_tokens=100)).kept == 0

@@ -138,3 +138,19 @@ def test_a_problem_error_does_not_stop_verl():
 def test_the_function_that_verl_calls_by_default_gives_a_wrong_program_nothing():
     assert (compute_score("", ZERO, STDIO), compute_score("", SUM, STDIO)) == (0, 1)
     assert graded_score("", ZERO, STDIO) == 0.7
+
+
+@pytest.mark.filterwarnings("ignore:haloforge")
+def test_a_row_that_lacks_the_tests_of_the_others_is_not_rewarded():
+    completions = ["```python\nprint('Hello')\n```"] * 2
+    tests = [{"input": "1 2", "output": "3"}]
+    assert pass_reward(completions, tests=[tests, None]) == [0, None]
+    assert pass_reward(completions, tests=[None, []]) == [None, None]
+    assert pass_reward(completions, tests=[[], []], judge=["compile"] * 2) == [1, 1]
+
+
+def test_tests_of_input_and_output_for_a_function_are_refused():
+    row = {"prompts": ["Write add(a, b)."], "tests": [STDIO], "entry_point": ["add"]}
+    with pytest.raises(InputError, match="rename 'entry_point' to 'fn_name'"):
+        pass_reward([ADD], **row)
+    assert pass_reward([SUM], judge=["stdio"], **row) == [1]

@@ -31,7 +31,7 @@ class SimulatedRounds:
         monkeypatch.setattr(clock, "time", SimpleNamespace(monotonic=lambda: self.now))
         for name in ("sft", "benchmark", "read_result"):
             monkeypatch.setattr(module, name, getattr(self, name))
-        monkeypatch.setattr(module, "without_faulty_problems", dict)
+        monkeypatch.setattr(module, "on_common_problems", dict)
         monkeypatch.setattr(module, "resolve_policy", lambda path: path.split("/")[-2])
 
     def sft(self, session, policy, output, settings):

@@ -107,3 +107,24 @@ def test_the_cache_of_a_cpu_engine_holds_the_chosen_context(session, tiny_model,
     policy = changed_model(tiny_model, tmp_path / "wide", **wide)
     choose_lengths(session, Work([policy], benchmarks=[session.settings]))
     assert session.settings.rollout.kv_cache_gb == 2
+
+
+@pytest.mark.parametrize(
+    ("given", "begun", "stops"),
+    [
+        (["rollout.max_tokens=1024"], None, True),
+        (["rollout.max_tokens=4096"], None, False),
+        (["rollout.max_tokens=4096"], True, True),
+        (["rollout.max_tokens=4096"], False, False),
+        (["rollout.max_tokens=4096", "rollout.stop_at_fence=true"], None, True),
+    ],
+)
+def test_a_completion_with_room_for_drafts_goes_on_after_its_first(
+    policy, tmp_path, given, begun, stops
+):
+    problems = jsonl(tmp_path / "short.jsonl", [GOOD])
+    if begun is not None:
+        (tmp_path / "run.json").write_text(json.dumps({"sampling": {"stop_at_fence": begun}}))
+    session = FakeSession(load_settings(None, {"raft.prompts": str(problems)}, given))
+    choose_lengths(session, Work([policy], raft=True, resumes=[tmp_path]))
+    assert session.settings.rollout.stop_at_fence is stops

@@ -9,6 +9,7 @@ from haloforge.cli.main import cli
 from haloforge.config import load_settings
 from haloforge.errors import InputError
 from haloforge.model.adapter import INFO_FILE, AdapterInfo
+from haloforge.stages.pipeline_data import with_pipeline_data
 from haloforge.stages.preflight import check_pipeline, check_raft
 
 SUM, PRODUCT = "Print the sum of two numbers.", "Print their product."
@@ -69,3 +70,24 @@ def test_a_dry_run_of_raft_shows_the_first_problem_as_the_model_is_asked(tmp_pat
     (tmp_path / INFO_FILE).write_text(trained.model_dump_json())
     told = CliRunner().invoke(cli, [*command, "--checkpoint", str(tmp_path), "--json"]).stdout
     assert json.loads(told)["first"]["messages"][0]["content"] == "Be exact."
+
+
+@pytest.mark.parametrize(
+    ("given", "reason"),
+    [
+        ({"raft.eval_prompts": "starter/test"}, "would inflate its score"),
+        ({"sft.data": "starter", "raft.checkpoint": "smollm2-135m"}, "would not be used"),
+    ],
+)
+def test_only_a_pipeline_that_has_begun_may_mix_up_its_inputs(tmp_path, given, reason):
+    settings = load_settings(None, {"output": str(tmp_path), **given})
+    with pytest.raises(InputError, match=reason):
+        check_pipeline(settings)
+    (tmp_path / "sft").mkdir()
+    (tmp_path / "sft" / "run.json").write_text("{}")
+    check_pipeline(settings)
+
+
+def test_a_pipeline_with_a_checkpoint_starts_from_it():
+    settings = load_settings(None, {"raft.checkpoint": "smollm2-135m"})
+    assert with_pipeline_data(settings, None).sft.data is None

@@ -243,3 +243,4 @@ GenerateSettings.check_context: true
 BenchmarkSettings.extra_prompts: []
 VerifySettings.compiler_fixes: false
 ServeSettings.allow_anonymous: false
+RaftSettings.allow_weak_tests: false

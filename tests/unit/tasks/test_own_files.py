@@ -170,15 +170,18 @@ def test_a_pipeline_refuses_to_measure_on_its_sft_data(setting, file):
         check_pipeline(load_settings(None, flags))
 
 
-def test_a_benchmark_warns_about_what_an_earlier_stage_trained_on(file, tmp_path, capsys):
+def test_a_benchmark_leaves_out_what_an_earlier_stage_trained_on(file, tmp_path, capsys):
     sft, raft = tmp_path / "sft", tmp_path / "raft"
     for folder, question, parent in ((sft, SUM, None), (raft, "Another.", sft)):
         folder.mkdir()
         record_questions(folder, [question_digest([{"role": "user", "content": question}])], parent)
     problems = read_problems(file(LANGUAGES[1], {"prompt": "New."}))
     measured = SimpleNamespace(problems=problems, suite=None)
-    assert not _left_out_as_trained(FakeSession(), SimpleNamespace(folder=raft), measured, "b")
-    assert "was trained on 1 of these 2 problems" in capsys.readouterr().err
+    policy = SimpleNamespace(folder=raft)
+    assert _left_out_as_trained(FakeSession(), policy, measured, "b") == [problems[0].problem_id]
+    measured.problems = problems[:1]
+    assert not _left_out_as_trained(FakeSession(), policy, measured, "b")
+    assert "its score on its training set" in capsys.readouterr().err
 
 
 def test_a_run_s_folder_stands_for_its_model(tmp_path, monkeypatch):

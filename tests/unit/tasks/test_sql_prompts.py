@@ -14,7 +14,7 @@ from haloforge.cli.main import cli
 from haloforge.config import load_settings
 from haloforge.errors import InputError
 from haloforge.model.adapter import AdapterInfo
-from haloforge.runtime.prompts import other_sql_prompts
+from haloforge.runtime.prompts import require_sql_prompts_as_trained
 from haloforge.store.layout import INFO_FILE
 from haloforge.tasks.benchmark_problems import problems_to_measure, read_source
 from haloforge.tasks.problems import read_problems
@@ -123,15 +123,17 @@ def test_conversations_without_their_database_cannot_show_values(rows, tmp_path)
         read_sft("sft.jsonl", sql=SqlSettings(schema_format="compact", example_values=1))
 
 
-def test_other_prompts_than_in_training_are_named(rows, tmp_path):
+def test_other_prompts_than_in_training_are_refused_unless_chosen(rows, tmp_path):
     sql = SqlSettings(schema_format="compact")
     info = {name: "" for name, field in AdapterInfo.model_fields.items() if field.is_required()}
     (tmp_path / INFO_FILE).write_text(json.dumps(info | {"config": {"sql": sql.model_dump()}}))
-    policy, problems = SimpleNamespace(folder=tmp_path), read_problems(rows)
-    assert not other_sql_prompts(policy, problems, sql)
-    assert other_sql_prompts(policy, problems, DEFAULT_SQL_SETTINGS).endswith(
-        "sql.schema_format=compact"
+    policy, problems = SimpleNamespace(folder=tmp_path, name="m"), read_problems(rows)
+    require_sql_prompts_as_trained(policy, problems, sql)
+    require_sql_prompts_as_trained(
+        policy, problems, SqlSettings(**DEFAULT_SQL_SETTINGS.model_dump())
     )
+    with pytest.raises(InputError, match=r"add --set sql.schema_format=compact$"):
+        require_sql_prompts_as_trained(policy, problems, DEFAULT_SQL_SETTINGS)
 
 
 def test_slow_formatting_shows_progress(rows, monkeypatch, capsys):

@@ -3,8 +3,10 @@
 import json
 
 import pytest
+from click.testing import CliRunner
 
 import haloforge
+from haloforge.cli.main import cli
 from haloforge.config import Settings
 from haloforge.stages.rescore import plan
 from haloforge.tasks.forms.verl import PRELUDE
@@ -72,6 +74,8 @@ def test_chat_answers_to_code_that_is_to_be_continued_are_counted(tmp_path):
     samples = tmp_path / "samples.jsonl"
     samples.write_text("\n".join(json.dumps({**problem, "completion": c}) for c in completions))
     assert scan(samples, None).chat_answers == 2
+    words = ["verify", "--input", str(samples), "--output", str(tmp_path / "v.parquet")]
+    assert "2 of 3 completions have a code fence" in str(CliRunner().invoke(cli, words).exception)
     rows = ({"problem_id": "p", "completion": completion} for completion in completions)
     samples.write_text("\n".join(map(json.dumps, rows)))
     assert scan(samples, {"p"}).chat_answers == 0

@@ -273,7 +273,7 @@ def test_raft_has_the_gradients_of_cross_entropy_to_the_bit(as_sampled, temperat
     ("name", "expected"),
     [
         ("reinforce-rej", [1, -1, -1, -1]),
-        ("grpo", [1.5, -0.5, -0.5, -0.5]),
+        ("grpo", [0.75 / 0.5001, *[-0.25 / 0.5001] * 3]),
         ("dr-grpo", [0.75, -0.25, -0.25, -0.25]),
         ("rloo", [1, -1 / 3, -1 / 3, -1 / 3]),
         ("maxrl", [3, -1, -1, -1]),
@@ -323,9 +323,14 @@ def test_rloo_weighs_an_older_answer_by_its_whole_ratio(model, one_worker):
 
 
 @pytest.mark.parametrize("name", ["grpo", "rloo"])
-def test_the_ratio_of_a_wrong_answer_is_at_most_two(name, model, one_worker):
-    one, two, hundred = (gradient_scale(model, name, moved=log(n)) for n in (1, 2, 100))
-    assert one < two == pytest.approx(hundred, rel=1e-3)
+def test_a_wrong_answer_has_no_gradient_above_a_ratio_of_two(name, model, one_worker):
+    scales = [gradient_scale(model, name, moved=log(n)) for n in (1, 1.9, 2.1, 100)]
+    assert scales[0] < scales[1] and scales[1] > scales[2] == pytest.approx(scales[3], rel=1e-3)
+    assert (scales[2] == 0) == (name == "rloo"), "only its ratio covers the other tokens"
+
+
+def test_a_rounding_error_in_the_rewards_is_no_advantage():
+    assert abs(OBJECTIVES["grpo"]().advantages(np.array([1, 1, 1, 1.0000001]))).max() < 0.01
 
 
 @pytest.mark.parametrize("compare", [StoredOldLogprobs, sampled_ratio])

@@ -43,6 +43,15 @@ def verify():
         ("items[n]", "items[n as usize]"),
         ("// é 日本\n    items[n + 1 - 1]", "items[(n + 1 - 1) as usize]"),
         ("items[n..n + 1][0]", "items[n as usize..(n + 1) as usize][0]"),
+        (
+            'let text = String::from("0");\n    items[n as usize + text[n - n..].len() - 1]',
+            "text[(n - n) as usize..]",
+        ),
+        (
+            "items[same(n)]\n}\n\nfn same(n: isize) -> usize {\n"
+            "    n as usize + HashSet::<u8>::new().len()",
+            "}\n\nuse std::collections::HashSet;\n\nfn same",
+        ),
         ("n += 0;\n    items[n as usize]", "{\n    let mut n = n;\n    n += 0;"),
         (
             "let seen: HashSet<isize> = HashSet::new();\n    items[n]",

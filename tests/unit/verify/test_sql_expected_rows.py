@@ -39,6 +39,13 @@ ROW = {"prompt": "Which?", "database": SCRIPT}
         (6, "SELECT sum(age) FROM pets WHERE age = 3"),
         ("3.6666666667", "SELECT avg(age) FROM pets"),
         ("yes", "SELECT iif(EXISTS (SELECT 1 FROM pets WHERE age = 5), 'yes', 'no')"),
+        ("no", "SELECT iif(EXISTS (SELECT 1 FROM pets WHERE age = 40), 'yes', 'no')"),
+        (2, "SELECT max(age) - min(age) FROM pets"),
+        (4, "SELECT round(avg(age)) FROM pets"),
+        (0, "SELECT 100.0 * sum(age = 40) / count(1) FROM pets"),
+        (3, "SELECT count(1) FROM pets"),
+        ("T", "SELECT substr(name, 1, 1) FROM pets WHERE age = 5"),
+        ("TOM", 'SELECT upper("full name") FROM old'),
     ],
 )
 def test_a_query_that_reads_the_answer_passes(expected, query):
@@ -64,6 +71,21 @@ def test_a_query_that_states_the_answer_fails(query):
     verdict = judged(ROW | {"expected_rows": "Tom"}, f"```sql\n{query}\n```")
     assert verdict["diagnostics"].startswith(("reads no table", "states its result"))
     assert verdict["outcome"] == "wrong_answer"
+
+
+@pytest.mark.parametrize(
+    "query",
+    [
+        "SELECT 0*age+2 FROM pets LIMIT 1",
+        "SELECT max(age - age + 2) FROM pets WHERE name = 'Rex'",
+        "SELECT 2 + 0 * count(*) FROM pets",
+        "SELECT DISTINCT CASE WHEN age > 4 THEN 2 ELSE 1 + 1 END FROM pets",
+        "SELECT n FROM (SELECT length(substr(name || 'ab', 1, 2)) AS n FROM pets) LIMIT 1",
+    ],
+)
+def test_a_constant_in_disguise_fails(query):
+    verdict = judged(ROW | {"expected_rows": 2}, f"```sql\n{query}\n```")
+    assert verdict["outcome"] == "wrong_answer" and "as a constant" in verdict["diagnostics"]
 
 
 @pytest.mark.parametrize(
