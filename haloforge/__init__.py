@@ -19,16 +19,11 @@ from importlib import import_module
 from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
-from haloforge import moved
-
 if TYPE_CHECKING:
     from haloforge.api import benchmark, prepare, raft, score, serve, sft, verify
 
 __all__ = ["benchmark", "prepare", "raft", "score", "serve", "sft", "verify"]
 __version__ = "0.6.0"
-
-# Make the names of earlier releases importable, as aliases of the current ones.
-moved.install()
 
 
 def __getattr__(name: str) -> Any:

@@ -123,7 +123,7 @@ def problem_of(given: ProblemOrFields, entry_point: str | None = None) -> Proble
         with_function_named,
         with_test_fields,
     )
-    from haloforge.tasks.problems import parse_problem
+    from haloforge.tasks.parsing import parse_problem
     from haloforge.verify.kinds import judge_named
 
     if isinstance(given, Problem):
@@ -179,7 +179,7 @@ def _with_caller_time_limit(problem: Problem, settings: "VerifySettings") -> Pro
     Tests that were converted from a data set's function calls come with a default time limit. It is
     removed if `settings` set `run_wall_s` explicitly.
     """
-    from haloforge.tasks.forms.cases import LIMITS
+    from haloforge.tasks.forms.python_calls import LIMITS
     from haloforge.tasks.visible_tests import stored_calls
 
     is_default = problem.limits == Limits(**LIMITS) and stored_calls(problem.test_code or "")

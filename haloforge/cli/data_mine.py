@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from haloforge.cli.options import FILE, PATH_OR_URI, setting, settings_of, shared_options
-from haloforge.cli.starting import names_cluster
 from haloforge.console.names import plural
 from haloforge.console.output import json_option, show, to_stderr
 from haloforge.errors import InputError
+from haloforge.runtime.small_jobs import names_cluster
 
 if TYPE_CHECKING:
     from haloforge.data.mine.mine import Mined
@@ -172,7 +172,8 @@ def mine_command(
     arguments = _split_arguments("--pytest-args", pytest_args)
     command = _split_arguments("--test-command", test_command)
     to_stderr(f"Reading {source} ...")
-    from haloforge.data.mine.mine import Choices, mine
+    from haloforge.data.mine.mine import mine
+    from haloforge.data.mine.miner import Choices
     from haloforge.model.bases import BUNDLED
     from haloforge.model.policy import resolve_policy
 

@@ -220,8 +220,9 @@ def _as_prompted(problem: "Problem", settings: "Settings") -> dict[str, Any]:
     The messages include the system prompt, which comes from the checkpoint's training or else from
     the settings. They also include the given start of the completion, if there is one.
     """
-    from haloforge.model.adapter import INFO_FILE, read_info
+    from haloforge.model.adapter import read_info
     from haloforge.model.run_model import model_in
+    from haloforge.store.layout import INFO_FILE
     from haloforge.tasks.problems import answer_start
 
     name = settings.raft.checkpoint or settings.model

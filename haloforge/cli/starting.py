@@ -9,8 +9,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from haloforge.console.output import to_stderr
-from haloforge.runtime.small_jobs import judges_locally
-from haloforge.runtime.small_jobs import names_cluster as names_cluster
+from haloforge.runtime.small_jobs import judges_locally, names_cluster
 
 if TYPE_CHECKING:
     from haloforge.config import Settings

@@ -25,12 +25,12 @@ from haloforge.tasks.chat import MARKS, render, tokenizer_in
 from haloforge.tasks.columns import may_hold_tests
 from haloforge.tasks.conversations import with_input
 from haloforge.tasks.forms.adapter import no_problem
-from haloforge.tasks.forms.native import adapt_user_row, prompt_fields
+from haloforge.tasks.forms.native import adapt_user_row
+from haloforge.tasks.forms.problem import prompt_fields
 from haloforge.tasks.forms.row_tests import require_tests_read, unread_tests_error
 from haloforge.tasks.keys import digest64, encodable, turns_digest
-from haloforge.tasks.parsing import LONE_SURROGATE
+from haloforge.tasks.parsing import LONE_SURROGATE, parse_problem
 from haloforge.tasks.placeholders import PLACEHOLDER_REASON, has_placeholder_question
-from haloforge.tasks.problems import parse_problem
 from haloforge.tasks.sft import to_chatml
 
 Purpose = Literal["sft", "problems"]

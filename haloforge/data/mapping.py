@@ -19,17 +19,13 @@ from haloforge.errors import InputError
 from haloforge.files.jsonl import first_fault
 from haloforge.schema import Problem
 from haloforge.tasks.columns import FALLBACK_ID_COLUMN, VERL_REWARD_COLUMNS, may_hold_tests
-from haloforge.tasks.conversations import (
-    ANSWER_COLUMNS,
-    OPTIONAL_PAIR_COLUMNS,
-    QUESTION_COLUMNS,
-    read_turns,
-)
+from haloforge.tasks.conversations import ANSWER_COLUMNS, OPTIONAL_PAIR_COLUMNS, QUESTION_COLUMNS
 from haloforge.tasks.forms.cases import NAME_COLUMNS
 from haloforge.tasks.forms.row_tests import TEST_COLUMNS, column_with_tests
 from haloforge.tasks.layouts import known_name
 from haloforge.tasks.parsing import is_answered
 from haloforge.tasks.tools import FUNCTIONS, TOOLS
+from haloforge.tasks.turns import read_turns
 
 # A problem states its question in one of these fields. `prefix` is plain text to continue.
 _QUESTION_FIELDS = {"prompt", "messages", "prefix"}

@@ -21,10 +21,12 @@ from haloforge.data.sources import Source
 from haloforge.errors import InputError
 from haloforge.files.jsonl import json_object
 from haloforge.files.streams import read_file
+from haloforge.languages import LANGUAGES
 from haloforge.store.outputs import Outputs
-from haloforge.tasks.conversations import TOOL, to_native_format
-from haloforge.tasks.problems import DEFAULT_LANGUAGE, LANGUAGES, is_answered
-from haloforge.tasks.tools import TRAJECTORY
+from haloforge.tasks.conversations import to_native_format
+from haloforge.tasks.language_request import DEFAULT_LANGUAGE
+from haloforge.tasks.parsing import is_answered
+from haloforge.tasks.tools import TOOL, TRAJECTORY
 
 TEST_FILE = "test.jsonl"
 _SPLIT_OPTIONS = ("seed", "test_fraction", "language", "files", "allow_test_data")

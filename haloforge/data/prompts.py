@@ -29,15 +29,11 @@ from haloforge.errors import InputError
 from haloforge.files.rows import Row, given_fields
 from haloforge.files.streams import read_file, with_progress
 from haloforge.tasks.conversations import parse_row, question_in, to_native_format, turns_of
-from haloforge.tasks.forms.native import (
-    beside_answer,
-    problem_fields,
-    problem_with_tested_names,
-    with_tests_in_place,
-)
+from haloforge.tasks.forms.native import beside_answer, problem_fields, with_tests_in_place
+from haloforge.tasks.forms.problem import problem_with_tested_names
 from haloforge.tasks.forms.row_tests import require_tests_read
 from haloforge.tasks.keys import digest64
-from haloforge.tasks.problems import is_answered
+from haloforge.tasks.parsing import is_answered
 from haloforge.tasks.tools import uses_tools
 
 FOUND = pa.schema(

@@ -21,11 +21,12 @@ from haloforge.model.bases import Base
 from haloforge.schema import Message
 from haloforge.tasks.attachments import implied_judge
 from haloforge.tasks.chat import render, tokenizer_in
+from haloforge.tasks.columns import may_hold_tests
 from haloforge.tasks.conversations import parse_row, turns_of
 from haloforge.tasks.forms.row_tests import with_tests_found
 from haloforge.tasks.keys import digest64, encodable
 from haloforge.tasks.layouts import with_known_columns
-from haloforge.tasks.problems import is_answered, may_hold_tests
+from haloforge.tasks.parsing import is_answered
 from haloforge.tasks.tested_names import asserts_of
 from haloforge.verify.extraction.blocks import blocks
 from haloforge.verify.kinds import judge_named

@@ -41,7 +41,7 @@ from haloforge.tasks.keys import (
     ranks,
     turns_digest,
 )
-from haloforge.tasks.problems import as_name, is_answered
+from haloforge.tasks.parsing import as_name, is_answered
 
 NO_DIFFICULTY = "none"
 KEYS = pa.schema(

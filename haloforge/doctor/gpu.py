@@ -23,12 +23,10 @@ from haloforge.doctor.gpu_imports import check_imports
 from haloforge.doctor.software import ENGINES, installed
 from haloforge.model.precision import torch_build
 from haloforge.runtime.nvidia_driver import (
-    DRIVER_VERSION_FILE,
     GB,
     LIBRARY,
     Driver,
     Gpu,
-    ask_driver,
 )
 
 _NO_GPU = "none, so engines and trainers run on the CPU"
@@ -70,13 +68,6 @@ def gpu_checks(driver: Driver | None, settings: Settings, here: bool) -> dict[st
         if here:
             checks["gpu plan"] = partial(check_plan, driver.gpus, settings)
     return checks
-
-
-def check_gpu(program: str = "", driver: Path = DRIVER_VERSION_FILE) -> Finding:
-    """Reports this machine's GPUs, and checks that runs can use them. `driver` is the file with the
-    NVIDIA driver's version. `program` is ignored, and remains only so that code written for
-    earlier releases can still pass it."""
-    return find_gpus(ask_driver(driver))
 
 
 def find_gpus(

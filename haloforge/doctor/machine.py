@@ -14,10 +14,7 @@ from pathlib import Path
 
 from haloforge.doctor.finding import Finding, fault, ok, warning
 from haloforge.model.precision import has_bf16
-from haloforge.store.cgroups import ROOT as ROOT
-from haloforge.store.cgroups import cpu_limit as cpu_limit
-from haloforge.store.cgroups import kernel_file
-from haloforge.store.cgroups import memory_limit as memory_limit
+from haloforge.store.cgroups import ROOT, cpu_limit, kernel_file, memory_limit
 from haloforge.store.machine import cpu_name
 
 GB = 2**30

@@ -15,12 +15,12 @@ from typing import Any
 from haloforge.console.secrets import redacted
 from haloforge.errors import InfraError, InputError, first_line
 from haloforge.export.files import companions
-from haloforge.model.adapter import INFO_FILE, read_info
+from haloforge.model.adapter import read_info
 from haloforge.model.bases import is_revision
 from haloforge.model.card import correct_card
 from haloforge.model.policy import resolve_policy
 from haloforge.model.run_model import is_model, run_model
-from haloforge.store.layout import PROBE
+from haloforge.store.layout import INFO_FILE, PROBE
 
 Upload = dict[str, Path | bytes]
 """Maps each file name in the repository to a local file or to its cleaned content."""

@@ -278,16 +278,6 @@ class Language:
             tests = tests.lstrip().removeprefix("}")
         return code, tests
 
-    def in_main(self, code: str, tests: str, statement: str) -> str:
-        """Joins a solution and its tests, and inserts `statement` at the end of the tests' `main`.
-
-        The statement is not reached if that `main` returns early. No built-in language uses this
-        method, which is kept for custom languages.
-        """
-        code, tests = self.apart(code, tests)
-        head, brace, rest = tests.rstrip().rpartition("}")
-        return f"{code}\n{head}\n{statement}\n{brace}{rest}\n"
-
     def main_of(self, tests: str) -> re.Match[str]:
         """Returns the match for the signature of the tests' `main`. Raises ProblemFaultError if the
         tests have no `main`."""

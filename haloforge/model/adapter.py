@@ -16,7 +16,7 @@ from haloforge import __version__
 from haloforge.errors import InputError
 from haloforge.files.jsonl import first_fault
 from haloforge.model.bases import Base, is_revision
-from haloforge.store.layout import INFO_FILE as INFO_FILE
+from haloforge.store.layout import INFO_FILE
 from haloforge.store.run import move_durably
 from haloforge.system.commit import source_commit
 

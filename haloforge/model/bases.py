@@ -19,7 +19,6 @@ from typing import Any
 from haloforge.errors import InputError, ResourceError, first_line
 from haloforge.model.architecture import causal_config, config_in
 from haloforge.model.former_default import FORMER_DEFAULT_MODEL, former_folder
-from haloforge.model.former_default import bundled_folder as bundled_folder
 from haloforge.model.tokenizer import TemplateOptions, load_tokenizer
 from haloforge.schema import digest
 from haloforge.store.cache import cache_folder

@@ -7,7 +7,6 @@ from haloforge.errors import InputError
 from haloforge.model.bases import check_name, is_pinned
 from haloforge.model.former_default import FORMER_DEFAULT_MODEL
 from haloforge.model.run_model import is_model, run_model
-from haloforge.model.run_model import model_in as model_in
 from haloforge.model.tokenizer import NEEDS_TEMPLATE, TEKKEN
 from haloforge.store.layout import IDENTITY
 

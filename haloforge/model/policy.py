@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Literal
 
 from haloforge.errors import InputError
-from haloforge.model.adapter import INFO_FILE, find_info, read_info
+from haloforge.model.adapter import find_info, read_info
 from haloforge.model.architecture import config_in, require_unquantised
 from haloforge.model.bases import Base, at_revision, files_digest, resolve_base
 from haloforge.model.merge import merge
@@ -20,6 +20,7 @@ from haloforge.model.probe import Probe, read_probe
 from haloforge.model.run_model import run_model, starting_digest
 from haloforge.model.tokenizer import TemplateOptions
 from haloforge.schema import digest
+from haloforge.store.layout import INFO_FILE
 from haloforge.store.remote import address_of, cached_remote_folder
 
 

@@ -22,7 +22,8 @@ from haloforge.plan.nodes import Seats
 from haloforge.plan.shape import Shape
 from haloforge.rollout.engine import computed_dtype
 from haloforge.rollout.policy_swap import prefers_lora
-from haloforge.rollout.vllm_engine import CPU_KV_CACHE_GB, pinned_bytes
+from haloforge.rollout.vllm_arguments import CPU_KV_CACHE_GB
+from haloforge.rollout.vllm_engine import pinned_bytes
 from haloforge.system.placement import Placement
 from haloforge.train.offload import offloads_to_disk
 from haloforge.verify.sandbox import PROJECTS_AT_ONCE

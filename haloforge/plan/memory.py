@@ -19,7 +19,7 @@ from math import inf
 from haloforge.config import Settings
 from haloforge.plan.shape import Shape
 from haloforge.rollout.policy_swap import prefers_lora
-from haloforge.rollout.vllm_engine import VLLM_SHARE, lora_capacity
+from haloforge.rollout.vllm_arguments import VLLM_SHARE, lora_capacity
 from haloforge.system.placement import Placement
 from haloforge.train.deepspeed_config import deepspeed_config
 from haloforge.train.deepspeed_json import read_deepspeed

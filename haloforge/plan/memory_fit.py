@@ -20,7 +20,7 @@ from haloforge.plan.host_memory import PROCESS_GB, Host
 from haloforge.plan.memory import GB, Items
 from haloforge.plan.nodes import Seats, can_persist, smallest_gpu_gb
 from haloforge.plan.shape import Shape
-from haloforge.rollout.vllm_engine import VLLM_SHARE
+from haloforge.rollout.vllm_arguments import VLLM_SHARE
 from haloforge.system.placement import Placement
 from haloforge.train.settings import TrainSettings
 

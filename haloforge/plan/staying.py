@@ -11,7 +11,7 @@ from haloforge.config import Settings
 from haloforge.plan import memory
 from haloforge.plan.memory import GB
 from haloforge.plan.shape import Shape
-from haloforge.rollout.vllm_engine import VLLM_SHARE
+from haloforge.rollout.vllm_arguments import VLLM_SHARE
 from haloforge.store.storage import is_served
 from haloforge.system.placement import Placement
 

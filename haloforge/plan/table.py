@@ -227,8 +227,6 @@ def plan_json(plan: Plan) -> dict[str, Any]:
     """Returns the whole plan as JSON values, with sizes in bytes and times in hours."""
     memory = plan.memory
     shape = plan.memory.shape
-    # A renamed field keeps its old key, so that programs which read this JSON still work.
-    released_keys = {"trainers_persist": "trainers_stay"}
     return {
         "model": {
             "name": shape.name,
@@ -237,7 +235,7 @@ def plan_json(plan: Plan) -> dict[str, Any]:
             "trained": shape.size.trained,
         },
         "placement": {
-            released_keys.get(name, name): value
+            name: value
             for name, value in asdict(plan.placement).items()
             if "nodes" not in name  # Fields such as `engine_nodes` hold only Ray's node ids.
         },

@@ -13,13 +13,12 @@ from haloforge.benchmark.measure import benchmark
 from haloforge.benchmark.results import RESULTS, on_common_problems, read_result
 from haloforge.model.policy import Policy, resolve_policy
 from haloforge.raft.regression import advice
-from haloforge.raft.scores import CycleScore as CycleScore
-from haloforge.raft.scores import comparable, fallen, last_gain
+from haloforge.raft.scores import CycleScore, comparable, fallen, last_gain
 from haloforge.runtime.session import Session
 from haloforge.store.layout import BEST, BEST_RECORD, START_EVAL, CycleFolder
 from haloforge.store.remote import delete_if_remote
 from haloforge.store.run import write_atomic
-from haloforge.tasks.benchmark_problems import eval_settings as eval_settings
+from haloforge.tasks.benchmark_problems import eval_settings
 
 
 class HeldOutEvaluator:

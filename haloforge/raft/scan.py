@@ -270,21 +270,3 @@ class Scan:
     def health(self) -> Health:
         """Statistics that reveal a collapsing policy, such as the variety of its programs."""
         return self._meter.health()
-
-
-def programs_in(
-    problems: Sequence[Problem],
-    verify: VerifySettings,
-    samples: Sequence[Mapping[str, Any]],
-    outcomes: Sequence[str],
-) -> list[ProgramTraits | None]:
-    """Returns the hash of each sample's program and whether it is trivial, or None if the sample
-    was not scored or its problem is not among `problems`."""
-    reader = AnswerReader(problems, verify)
-    places = {problem.problem_id: place for place, problem in enumerate(problems)}
-    return [
-        reader.read(sample, outcome, places[sample["problem_id"]])
-        if sample["problem_id"] in places and outcome not in UNSCORED
-        else None
-        for sample, outcome in zip(samples, outcomes, strict=True)
-    ]

@@ -73,11 +73,6 @@ def record_skipped(cycle: CycleFolder, policy: Policy, facts: dict[str, Any]) ->
     write_atomic(cycle.samples / SKIPPED, "{}\n")
 
 
-def write_statistics(run: Path, cycles: int, scores: Sequence[CycleScore]) -> None:
-    """Writes the records of the first `cycles` cycles of the run in the folder `run`."""
-    Statistics(run).add(cycles, scores)
-
-
 class Statistics:
     """Keeps `raft_statistics.json` up to date during a run.
 

@@ -24,8 +24,7 @@ from ray.util.annotations import RayDeprecationWarning
 
 from haloforge.model.policy import Policy
 from haloforge.rollout.budget import Budget
-from haloforge.rollout.dispatch import Dispatch as Dispatch
-from haloforge.rollout.dispatch import Row as Row
+from haloforge.rollout.dispatch import Dispatch
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.pool import EnginePool
 from haloforge.rollout.settings import Sampling

@@ -38,11 +38,9 @@ from haloforge.rollout.lifetime import BIND_VARIABLE
 from haloforge.rollout.merged_weights import weights_of
 from haloforge.rollout.policy_swap import layers_outside, merges_in_memory
 from haloforge.rollout.settings import Sampling
-from haloforge.rollout.vllm_arguments import CPU_KV_CACHE_GB as CPU_KV_CACHE_GB
-from haloforge.rollout.vllm_arguments import VLLM_SHARE as VLLM_SHARE
-from haloforge.rollout.vllm_arguments import engine_arguments as engine_arguments
-from haloforge.rollout.vllm_arguments import lora_capacity as lora_capacity
-from haloforge.rollout.vllm_failures import cause_in as cause_in
+from haloforge.rollout.vllm_arguments import (
+    engine_arguments,
+)
 from haloforge.rollout.vllm_failures import (
     is_unsupported_model_error,
     logged_cause,

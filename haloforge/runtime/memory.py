@@ -18,7 +18,7 @@ from haloforge.plan.nodes import Node, seat, smallest_gpu_gb
 from haloforge.plan.shape import shape_at
 from haloforge.plan.staying import staying_if_both_fit
 from haloforge.runtime.each_node import NodeInfo, on_each
-from haloforge.runtime.nvidia_driver import gpu_sizes as gpu_sizes
+from haloforge.runtime.nvidia_driver import gpu_sizes
 from haloforge.system.placement import Part, Placement
 
 # These are the phases of a run in which engines or trainers may lack memory. They are the keys of

@@ -25,7 +25,7 @@ from haloforge.model.card import model_card
 from haloforge.model.layout import ADAPTER
 from haloforge.model.places import places_of
 from haloforge.model.policy import Policy, resolve_policy
-from haloforge.model.tokenizer import with_tool_calls
+from haloforge.model.tokenizer import ensure_template, with_tool_calls
 from haloforge.model.trained_on import record_questions
 from haloforge.plan.memory import tuned_for_gpu
 from haloforge.plan.shape import shape_at
@@ -37,7 +37,6 @@ from haloforge.schema import Message, digest
 from haloforge.store.layout import METRICS, OPTIMIZER, TENSORBOARD, training_folder
 from haloforge.store.run import read_record, write_atomic
 from haloforge.system.placement import Placement
-from haloforge.tasks.chat import ensure_template
 from haloforge.train.objectives import RAFT, Objective
 from haloforge.train.optimizer_moments import Moments
 from haloforge.train.plan import StepPlan

@@ -36,7 +36,6 @@ from haloforge.rollout.pool import EnginePool
 from haloforge.rollout.settings import RolloutSettings
 from haloforge.runtime.base_session import BaseSession
 from haloforge.runtime.connection import connect, log_folder
-from haloforge.runtime.connection import ray_logs as ray_logs
 from haloforge.runtime.outage_watch import OutageWatch
 from haloforge.runtime.placement_line import change_line, fallback_lines, placement_line
 from haloforge.runtime.swap_chooser import SwapChooser

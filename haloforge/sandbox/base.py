@@ -52,7 +52,8 @@ from haloforge.sandbox.descriptors import Descriptors
 from haloforge.sandbox.guards import landlock_version
 from haloforge.sandbox.hiding import readable_except_hidden
 from haloforge.sandbox.launcher import Launcher
-from haloforge.sandbox.limits import MIB, UNLIMITED, UNPRIVILEGED, BoxLimits, Guards, rlimits
+from haloforge.sandbox.limits import MIB, UNLIMITED, BoxLimits, Guards, rlimits
+from haloforge.sandbox.mirrors import UNPRIVILEGED
 from haloforge.sandbox.places import PYTHON, SYSTEM, Places
 from haloforge.sandbox.process import RunResult
 from haloforge.sandbox.seccomp import seccomp_filter

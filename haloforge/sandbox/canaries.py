@@ -19,7 +19,8 @@ from typing import Any, Protocol
 from haloforge.errors import InfraError
 from haloforge.sandbox.box import Box
 from haloforge.sandbox.box_files import BOX
-from haloforge.sandbox.limits import MIB, UNPRIVILEGED, BoxLimits
+from haloforge.sandbox.limits import MIB, BoxLimits
+from haloforge.sandbox.mirrors import UNPRIVILEGED
 from haloforge.sandbox.places import PYTHON
 
 STARTS_WITHIN_S = 20

@@ -14,8 +14,6 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from haloforge.sandbox.mirrors import UNPRIVILEGED as UNPRIVILEGED  # The id of user `nobody`.
-
 MIB = 1024 * 1024
 # The address space that is allowed beyond the memory limit. Stacks, tables and heaps reserve more
 # addresses than they use.

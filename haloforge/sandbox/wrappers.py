@@ -25,7 +25,8 @@ from haloforge.sandbox.box_files import (
     WORKSPACE_PROC,
 )
 from haloforge.sandbox.hiding import hiding_mount_options
-from haloforge.sandbox.limits import UNPRIVILEGED, hard_limited
+from haloforge.sandbox.limits import hard_limited
+from haloforge.sandbox.mirrors import UNPRIVILEGED
 from haloforge.sandbox.places import Places
 
 DEVICES = ("/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom")

@@ -25,7 +25,6 @@ from haloforge.schema.problem import (
     SyntaxValueError,
     Test,
     asked_turns,
-    is_inside,
 )
 from haloforge.schema.sample import (
     REPAIR_SCHEMA,
@@ -40,6 +39,7 @@ from haloforge.schema.sample import (
     sample_id,
 )
 from haloforge.system.digests import digest, digest_of
+from haloforge.system.safe_paths import is_inside
 
 __all__ = [
     "CODE_JUDGES",

@@ -16,7 +16,7 @@ from haloforge.languages.calls import harness_for
 from haloforge.languages.calls.signature import parse_signature
 from haloforge.languages.calls.values import Call
 from haloforge.languages.python_parser import describe_parse_error, parse_module
-from haloforge.system.safe_paths import is_inside as is_inside
+from haloforge.system.safe_paths import is_inside
 
 Message = dict[str, str]
 Comparison = Literal["exact", "whitespace", "float", "spider", "bird"]

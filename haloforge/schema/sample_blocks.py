@@ -73,12 +73,6 @@ def split_block(block: pa.Table, parts: int) -> list[pa.Table]:
     return blocks
 
 
-def samples_in(dataset: "ray.data.Dataset") -> Iterator[dict[str, Any]]:
-    """Yields the samples in a dataset of blocks, in any order."""
-    for block in blocks_in(dataset):
-        yield from samples_of(block).to_pylist()
-
-
 def tables_in(
     dataset: "ray.data.Dataset", on_metrics: MetricsCallback | None = None
 ) -> JudgedTables:
@@ -105,14 +99,6 @@ def rows_in(tables: JudgedTables) -> Iterator[tuple[dict[str, Any], dict[str, An
     """Yields each sample in `tables` with its verdict."""
     for samples, verdicts in tables:
         yield from zip(samples.to_pylist(), verdicts.to_pylist(), strict=True)
-
-
-def judged_in(
-    dataset: "ray.data.Dataset", on_metrics: MetricsCallback | None = None
-) -> Iterator[tuple[dict[str, Any], dict[str, Any]]]:
-    """Yields each sample in a dataset of judged blocks with its verdict, in any order. `on_metrics`
-    is called with the verifier's metrics in each block."""
-    return rows_in(tables_in(dataset, on_metrics))
 
 
 def _single_list(items: Any, kind: pa.DataType) -> pa.Array:

@@ -20,12 +20,12 @@ from haloforge.errors import InputError
 from haloforge.model.architecture import text_values
 from haloforge.model.bases import Base
 from haloforge.model.policy import Policy
-from haloforge.model.tokenizer import load_tokenizer, with_tool_calls
+from haloforge.model.tokenizer import ensure_template, load_tokenizer, with_tool_calls
 from haloforge.plan.engine_limits import lora_layers, lowered_max_num_seqs
 from haloforge.rollout.engine import EngineSpec
 from haloforge.rollout.parsers import server_parsers
 from haloforge.rollout.settings import MAX_NUM_SEQS
-from haloforge.rollout.vllm_engine import engine_arguments, lora_capacity
+from haloforge.rollout.vllm_arguments import engine_arguments, lora_capacity
 from haloforge.rollout.vllm_failures import require_cpu_kernels, require_importable
 from haloforge.runtime.nodes import Nodes
 from haloforge.schema import digest
@@ -36,7 +36,7 @@ from haloforge.serve.server import MERGED, AdapterServer
 from haloforge.serve.verified import Judge
 from haloforge.system.placement import Placement, fleet
 from haloforge.system.ray_internals import openai_api_models
-from haloforge.tasks.chat import end_of_turn_ids, ensure_template
+from haloforge.tasks.chat import end_of_turn_ids
 
 if TYPE_CHECKING:
     from ray.serve import Application

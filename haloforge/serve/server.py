@@ -37,8 +37,7 @@ from haloforge.rollout.vllm_failures import (
     why_not_started,
 )
 from haloforge.serve.catalogue import Catalogue
-from haloforge.serve.replica import RefusedError as RefusedError
-from haloforge.serve.replica import stay_on_loopback
+from haloforge.serve.replica import RefusedError, stay_on_loopback
 from haloforge.system.ray_internals import DiskMultiplexConfig, vllm_models
 
 _logger = logging.getLogger("ray.serve.haloforge")

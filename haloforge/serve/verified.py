@@ -15,12 +15,13 @@ from haloforge.config.serve import ServeSettings
 from haloforge.errors import InputError, ResourceError
 from haloforge.schema import PATCH_FIELDS, PROJECT_FIELDS, Outcome, digest
 from haloforge.serve.replica import RefusedError, stay_on_loopback
-from haloforge.tasks.problems import parse_problem
+from haloforge.tasks.parsing import parse_problem
 from haloforge.verify.custom_sources import VerifierSource
 from haloforge.verify.kinds import judge_named
+from haloforge.verify.kinds.base import JUDGED_BY
 from haloforge.verify.limits import run_limits
 from haloforge.verify.settings import VerifySettings
-from haloforge.verify.verifier import JUDGED_BY, Verifier, require_toolchains
+from haloforge.verify.verifier import Verifier, require_toolchains
 
 if TYPE_CHECKING:
     from ray.serve.handle import DeploymentHandle

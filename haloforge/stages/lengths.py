@@ -24,7 +24,7 @@ from haloforge.errors import ResourceError
 from haloforge.model.policy import Policy, resolve_policy
 from haloforge.plan.memory import GB, least_kv_cache
 from haloforge.plan.shape import max_positions, shape_at
-from haloforge.rollout.vllm_engine import CPU_KV_CACHE_GB
+from haloforge.rollout.vllm_arguments import CPU_KV_CACHE_GB
 from haloforge.runtime.session import Session
 from haloforge.stages.data_lengths import Work, measure, own_max_tokens
 from haloforge.stages.dropout import began_with_first_dropout, with_first_dropout

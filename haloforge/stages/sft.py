@@ -17,6 +17,7 @@ from haloforge.config import Settings, save_settings
 from haloforge.errors import InputError
 from haloforge.model.architecture import causal_config, config_in
 from haloforge.model.policy import Policy, resolve_policy
+from haloforge.model.tokenizer import ensure_template
 from haloforge.runtime.policy_update import (
     PolicyUpdate,
     check_trainable,
@@ -30,7 +31,6 @@ from haloforge.schema import Message, digest, digest_of
 from haloforge.store.layout import FINAL
 from haloforge.store.run import identity_of, open_run, stored_identity
 from haloforge.tasks import format_5, format_6
-from haloforge.tasks.chat import ensure_template
 from haloforge.tasks.encoding import encode_example
 from haloforge.tasks.sft import common_system, digests_of, hold_out, read_sft
 from haloforge.tasks.tools import has_tools

@@ -375,8 +375,6 @@ class Remote:
             self.pull()
         return f"{self._place}.old-{number}{self._options}"
 
-    set_aside = archive  # `set_aside` is an older name of `archive`, kept for compatibility.
-
     def _name(self, path: Path) -> str:
         """Returns the name of the local `path` relative to the run's folder."""
         absolute = path if path.is_symlink() else path.absolute()

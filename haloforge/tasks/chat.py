@@ -15,9 +15,12 @@ from functools import lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from haloforge.model.tokenizer import CHATML_TEMPLATE as CHATML_TEMPLATE
-from haloforge.model.tokenizer import ensure_template as ensure_template
-from haloforge.model.tokenizer import load_tokenizer, stop_ids_in, with_tool_calls
+from haloforge.model.tokenizer import (
+    ensure_template,
+    load_tokenizer,
+    stop_ids_in,
+    with_tool_calls,
+)
 from haloforge.schema import Message
 from haloforge.tasks.tools import for_template, has_tools
 from haloforge.verify.extraction.blocks import (

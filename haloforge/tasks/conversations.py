@@ -19,15 +19,11 @@ from haloforge.files.jsonl import json_object
 from haloforge.schema import Message, Problem, asked_turns
 from haloforge.tasks.attachments import AMBIGUOUS_COLUMNS
 from haloforge.tasks.chat import parse_chatml
-from haloforge.tasks.columns import FALLBACK_ID_COLUMN, refuse_misspelt
-from haloforge.tasks.columns import VERL_REWARD_COLUMNS as VERL_REWARD_COLUMNS
+from haloforge.tasks.columns import FALLBACK_ID_COLUMN, VERL_REWARD_COLUMNS, refuse_misspelt
 from haloforge.tasks.layouts import with_known_columns
-from haloforge.tasks.literals import literal as literal
-from haloforge.tasks.literals import unpacked as unpacked
+from haloforge.tasks.literals import unpacked
 from haloforge.tasks.tools import FUNCTIONS, TOOLS, TRAJECTORY, tools_of
-from haloforge.tasks.tools import TOOL as TOOL
-from haloforge.tasks.turns import THOUGHTS, WEIGHTS, text_of, unread_fields
-from haloforge.tasks.turns import read_turns as read_turns
+from haloforge.tasks.turns import THOUGHTS, WEIGHTS, read_turns, text_of, unread_fields
 
 
 def _word_set(text: str) -> frozenset[str]:

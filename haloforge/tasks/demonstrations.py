@@ -11,11 +11,12 @@ from typing import Any
 
 from haloforge.errors import InputError
 from haloforge.schema import Message, Problem
-from haloforge.tasks.conversations import all_turns, read_turns
+from haloforge.tasks.conversations import all_turns
 from haloforge.tasks.hermes import from_tags, lists_tools
 from haloforge.tasks.language_request import with_default_language
 from haloforge.tasks.task import Task
 from haloforge.tasks.tools import BROKEN, CALLS, EPISODE, TOOL, TOOLS, TRAJECTORY, with_tools
+from haloforge.tasks.turns import read_turns
 
 
 class NoAnswerError(InputError):

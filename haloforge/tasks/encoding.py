@@ -8,12 +8,12 @@ with tool calls.
 from functools import lru_cache
 from typing import TYPE_CHECKING
 
+from haloforge.model.tokenizer import ensure_template
 from haloforge.schema import Message
 from haloforge.tasks.chat import (
     OPEN_REASONING_AT_END,
     Encoded,
     end_of_turn_ids,
-    ensure_template,
     given_start,
     thoughts_in,
     token_ids,

@@ -22,9 +22,12 @@ from haloforge.schema import Problem, SyntaxValueError, digest
 from haloforge.tasks.attachments import foreign_columns, implied_judge, with_attachments
 from haloforge.tasks.chat import ROLES, parse_chatml
 from haloforge.tasks.columns import may_hold_tests
-from haloforge.tasks.conversations import TOOL, read_turns, turns_in, unpacked
+from haloforge.tasks.conversations import turns_in
+from haloforge.tasks.literals import unpacked
 from haloforge.tasks.patches import with_code_shown
 from haloforge.tasks.tested_names import with_names_shown
+from haloforge.tasks.tools import TOOL
+from haloforge.tasks.turns import read_turns
 from haloforge.tasks.typed_calls import calls_fault
 from haloforge.verify.extraction.likeness import guess_language
 from haloforge.verify.kinds import JUDGES, judge_named

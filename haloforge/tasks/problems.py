@@ -20,24 +20,21 @@ from haloforge.files.formats import format_of
 from haloforge.files.specs import read_text
 from haloforge.files.streams import read_objects
 from haloforge.files.versions import FileVersion
-from haloforge.languages import LANGUAGES as LANGUAGES
+from haloforge.languages import LANGUAGES
 from haloforge.schema import Problem, digest, digest_of
 from haloforge.store.run import stored_identity
 from haloforge.store.storage import local_path
 from haloforge.tasks import format_5, format_6
 from haloforge.tasks.attachments import AMBIGUOUS_COLUMNS
-from haloforge.tasks.bundled import STARTER as STARTER
-from haloforge.tasks.bundled import bundled_rows
-from haloforge.tasks.columns import may_hold_tests as may_hold_tests
+from haloforge.tasks.bundled import STARTER, bundled_rows
 from haloforge.tasks.forms.native import problem_in
-from haloforge.tasks.language_request import DEFAULT_LANGUAGE as DEFAULT_LANGUAGE
-from haloforge.tasks.language_request import append_language_request as append_language_request
-from haloforge.tasks.language_request import as_format_3, with_answer_instructions
-from haloforge.tasks.language_request import with_default_language as with_default_language
-from haloforge.tasks.parsing import as_name as as_name
-from haloforge.tasks.parsing import is_answered as is_answered
-from haloforge.tasks.parsing import parse_native_problem
-from haloforge.tasks.parsing import parse_problem as parse_problem
+from haloforge.tasks.language_request import (
+    DEFAULT_LANGUAGE,
+    as_format_3,
+    with_answer_instructions,
+    with_default_language,
+)
+from haloforge.tasks.parsing import as_name, parse_native_problem, parse_problem
 from haloforge.tasks.placeholders import PLACEHOLDER_REASON, has_placeholder_question
 from haloforge.tasks.reading_report import Notes, with_progress
 from haloforge.tasks.sql.formatting import formatted_problems

@@ -109,16 +109,12 @@ def find_repairs(
     return Repairs(numbered, too_long)
 
 
-def feedback(problem: Problem, verdict: Mapping[str, Any], own: bool, most: int) -> str:
+def feedback(problem: Problem, verdict: Mapping[str, Any], is_custom: bool, max_chars: int) -> str:
     """Returns the message that tells the model how its completion failed. Each quoted text is cut
-    to `most` characters.
+    to `max_chars` characters.
 
-    `own` is true if a custom verifier gave the verdict. Its diagnostics may quote anything, so they
-    are never shown.
+    A custom verifier's diagnostics may quote anything, so they are never shown.
     """
-    # The parameters keep their released names, because callers may pass them as keywords.
-    is_custom = own
-    max_chars = most
     outcome = verdict["outcome"]
     diagnostics = verdict["diagnostics"]
     judge = Task(problem).judge

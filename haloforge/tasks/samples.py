@@ -29,8 +29,7 @@ from haloforge.tasks.attachments import (
 from haloforge.tasks.forms.cases import has_native_test_format
 from haloforge.tasks.forms.fields import judge_in
 from haloforge.tasks.keys import encodable
-from haloforge.tasks.parsing import LONE_SURROGATE
-from haloforge.tasks.problems import as_name, parse_problem
+from haloforge.tasks.parsing import LONE_SURROGATE, as_name, parse_problem
 from haloforge.tasks.sql.predictions import read_queries
 from haloforge.verify.kinds import judge_named
 from haloforge.verify.pinning import pinning

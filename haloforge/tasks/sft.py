@@ -15,23 +15,18 @@ from haloforge.schema import Message, asked_turns, digest
 from haloforge.store.storage import local_path
 from haloforge.tasks import format_5, format_6
 from haloforge.tasks.conversations import turns_column, without_beside
-from haloforge.tasks.demonstrations import NoAnswerError as NoAnswerError
-from haloforge.tasks.demonstrations import check_messages as check_messages
-from haloforge.tasks.demonstrations import conversation as conversation
-from haloforge.tasks.demonstrations import reference_conversations as reference_conversations
+from haloforge.tasks.demonstrations import (
+    conversation,
+    reference_conversations,
+)
 from haloforge.tasks.format_4 import conversation_of_format_4
 from haloforge.tasks.forms.adapter import LeftOut
 from haloforge.tasks.forms.native import conversation_in
 from haloforge.tasks.hermes import as_tags
 from haloforge.tasks.keys import question_digest, task_digest
-from haloforge.tasks.language_request import without_note
+from haloforge.tasks.language_request import DEFAULT_LANGUAGE, without_note
 from haloforge.tasks.placeholders import PLACEHOLDER_REASON, has_placeholder_question
-from haloforge.tasks.problems import (
-    BUNDLED,
-    DEFAULT_LANGUAGE,
-    fixed_subset,
-    read_problems,
-)
+from haloforge.tasks.problems import BUNDLED, fixed_subset, read_problems
 from haloforge.tasks.reading_report import Notes, with_progress
 from haloforge.tasks.sql.formatting import formatted_conversation, names_database
 from haloforge.tasks.sql.settings import DEFAULT_SQL_SETTINGS, SqlSettings

@@ -24,12 +24,16 @@ from haloforge.errors import InfraError, InputError
 from haloforge.model.places import HERE, Places
 from haloforge.tasks import chat
 from haloforge.train.grouping import Keys, prefix_key, stacked
-from haloforge.train.record import Encoding, SampledRow, TokenRecord, TrainingRow, typed_row
-from haloforge.train.record import encode_sample as encode_sample
-from haloforge.train.record import learned_tokens as learned_tokens
+from haloforge.train.record import (
+    Encoding,
+    SampledRow,
+    TokenRecord,
+    TrainingRow,
+    typed_row,
+)
 
 if TYPE_CHECKING:
-    from transformers import PreTrainedTokenizerBase
+    pass
 
 _CHUNK_ROWS = 1000  # Each Ray task encodes this many rows.
 _Chunk = list[tuple[int, TrainingRow | dict[str, Any]]]
@@ -215,26 +219,6 @@ def _chunks(rows: Iterable[TrainingRow | dict[str, Any]]) -> Iterator[_Chunk]:
     numbered = enumerate(rows)
     while chunk := list(islice(numbered, _CHUNK_ROWS)):
         yield chunk
-
-
-def encode_chunk(
-    chunk: pa.Table,
-    base_path: Path,
-    max_length: int,
-    places: Places = HERE,
-    thoughts: bool = True,
-    tokenizer: "PreTrainedTokenizerBase | None" = None,
-    end_id: int | None = None,
-    template: str | None = None,
-) -> pa.Table:
-    """Encodes a table with the columns `number` and `row`, which has each row as JSON. `end_id` is
-    the token that ends a completion. haloforge itself does not call this function, which is kept
-    because earlier releases offered it."""
-    tokenizer = tokenizer or chat.tokenizer_in(str(places.here(base_path)), template)
-    parsed = map(json.loads, chunk["row"].to_pylist())
-    rows = (TokenRecord(*row) if isinstance(row, list) else row for row in parsed)
-    numbered = [*zip(chunk["number"].to_pylist(), rows, strict=True)]
-    return _encoded_table(numbered, Encoding(tokenizer, max_length, thoughts, end_id))
 
 
 def _encoded_table(chunk: _Chunk, encoding: Encoding) -> pa.Table:

@@ -226,16 +226,12 @@ def typed_row(row: TrainingRow | dict[str, Any]) -> TrainingRow:
     if not isinstance(row, dict):
         return row
     if "token_ids" in row:
-        return _sampled_row(row)
+        return SampledRow(
+            **{name: row[name] for name in SampledRow.__dataclass_fields__ if name in row}
+        )
     # `messages` is always read, so that a row without it raises KeyError.
     names = (ConversationRow.__dataclass_fields__.keys() & row.keys()) | {"messages"}
     return ConversationRow(**{name: row[name] for name in names})
-
-
-def _sampled_row(row: dict[str, Any]) -> SampledRow:
-    return SampledRow(
-        **{name: row[name] for name in SampledRow.__dataclass_fields__ if name in row}
-    )
 
 
 def record_of(
@@ -247,22 +243,3 @@ def record_of(
 ) -> TokenRecord | None:
     """Returns the `TokenRecord` of a row that is given as a dict."""
     return typed_row(row).record(Encoding(tokenizer, max_length, thoughts, end_id))
-
-
-def encode_sample(
-    tokenizer: "PreTrainedTokenizerBase",
-    row: dict[str, Any],
-    max_length: int,
-    learned: Sequence[bool],
-    end_id: int | None = None,
-) -> chat.Encoded | None:
-    """Returns the tokens and the loss mask of the prompt and completion in a dict, or None if no
-    token has a loss. `learned` says which tokens of the completion have a loss."""
-    return _sampled_row(row).encoded(Encoding(tokenizer, max_length, end_id=end_id), learned)
-
-
-def learned_tokens(
-    tokenizer: "PreTrainedTokenizerBase", row: dict[str, Any], thoughts: bool
-) -> list[bool]:
-    """Returns whether each completion token has a loss, for a sampled row that is a dict."""
-    return _sampled_row(row).loss_mask(tokenizer, thoughts)

@@ -37,8 +37,6 @@ from haloforge.train.metrics import MetricsLog, StepMetrics
 from haloforge.train.objectives import RAFT, Objective
 from haloforge.train.optimizer_moments import Moments
 from haloforge.train.plan import plan_steps, warmup_steps
-from haloforge.train.pool import POLL_S as POLL_S
-from haloforge.train.pool import START_ATTEMPTS as START_ATTEMPTS
 from haloforge.train.pool import TrainerPool, Watcher
 from haloforge.train.probe import probe_tokens
 from haloforge.train.progress_actor import Event

@@ -44,7 +44,6 @@ from haloforge.verify.faults import Faults, as_failure
 from haloforge.verify.judges import Judgement
 from haloforge.verify.judges.headers import mount_header_folder, precompile
 from haloforge.verify.kinds import JUDGES, needed_toolchain
-from haloforge.verify.kinds.base import JUDGED_BY as JUDGED_BY
 from haloforge.verify.kinds.base import Judge, JudgeContext, Trial, with_prelude
 from haloforge.verify.kinds.custom import CustomJudge
 from haloforge.verify.patch.judge import PatchedProject

@@ -178,9 +178,6 @@ class Pages:
         run = self._run.resolve().name if home else "samples"
         return self._page("message", [], run=run, title=title, message=message, home=home)
 
-    told = message_page
-    """An older name of the method that renders a message page, kept for compatibility."""
-
     def _page(self, name: str, faults: Sequence[str], **values: Any) -> str:
         values = {"run": self._run.resolve().name, "home": True, **values}
         return self._templates.get_template(f"{name}.html.j2").render(faults=faults, **values)

@@ -17,7 +17,8 @@ from haloforge.plan.fit import plan
 from haloforge.plan.shape import shipped
 from haloforge.rollout.engine import EngineSpec
 from haloforge.rollout.policy_swap import choose_swap
-from haloforge.rollout.vllm_engine import engine_arguments, prepare_process
+from haloforge.rollout.vllm_arguments import engine_arguments
+from haloforge.rollout.vllm_engine import prepare_process
 
 CONFIGS = sorted((Path(__file__).parents[2] / "jobs" / "configs").glob("*.yaml"))
 

@@ -1,8 +1,8 @@
 """Problems/s of a benchmark on HumanEval over a plain `vllm.LLM.chat`, then one verdict at a time.
 
-From the prompts to all verdicts, start-up apart: ours is `sample_and_judge`, which starts Ray Data
-and a verifier, judges while it generates and commits both; the reference is one call for all
-answers, then our own verifier in the same process, which keeps nothing. Both sides: the bundled
+From the prompts to all verdicts, start-up apart: ours is `generate_and_judge`, which starts Ray
+Data and a verifier, judges while it generates and commits both; the reference is one call for
+all answers, then our own verifier in the same process, which keeps nothing. Both sides: the bundled
 model, the same prompts, greedy, at most MAX_TOKENS, the same engine settings, one verifier, no
 cache of verdicts, warmed up on the same few problems. They alternate and the better of two counts.
 `python -m tests.perf.benchmark_vs_plain [PROBLEMS]`, by default all 164.
@@ -42,10 +42,11 @@ def problems(count):
 
 
 def ours(count):
-    """Problems/s of `sample_and_judge` into a new folder."""
+    """Problems/s of `generate_and_judge` into a new folder."""
     from haloforge.config import load_settings
-    from haloforge.legacy.sampling import sample_and_judge
     from haloforge.rollout.settings import Sampling
+    from haloforge.runtime.sampling.engine_source import generate_and_judge
+    from haloforge.runtime.sampling.source import SamplingJob
     from haloforge.runtime.session import Session
     from haloforge.store.shards import read_judged
 
@@ -57,7 +58,9 @@ def ours(count):
         def run(title, chosen):
             folder = Path(parent) / title
             began = time.monotonic()
-            sample_and_judge(session, policy, chosen, 1, sampling, title, 0, folder, title)
+            generate_and_judge(
+                session, SamplingJob(policy, chosen, 1, sampling, title, 0, folder, title)
+            )
             seconds = time.monotonic() - began
             tell_outcomes([row.verdict for row in read_judged(folder)])
             return len(chosen) / seconds

@@ -31,8 +31,8 @@ def work(folder):
     from haloforge.rollout.settings import Sampling
     from haloforge.runtime.session import Session
     from haloforge.train.pool import TrainerPool
-    from haloforge.train.record import Record
-    from haloforge.train.trainer import train
+    from haloforge.train.record import TokenRecord
+    from tests.support.training import train
 
     settings = load_settings(RECIPES / "demo.yaml", {"train.epochs": 1})
     sampling = Sampling(temperature=0.7, top_p=1.0, max_tokens=24, stop_at_fence=False)
@@ -50,7 +50,7 @@ def work(folder):
             sampling_s = time.monotonic() - began
             steps = []
             adapter = train(
-                [Record(text, [False] * 70 + [True] * 40) for text in texts[:6]],
+                [TokenRecord(text, [False] * 70 + [True] * 40) for text in texts[:6]],
                 base_path=policy.base.path,
                 adapter_path=adapter,
                 output=Path(folder, str(number)),

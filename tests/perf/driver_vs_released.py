@@ -17,29 +17,31 @@ from tests.support.isolation import isolated
 from tests.support.paths import ROOT
 
 RELEASED = "445cfa7"
+SAMPLER = "haloforge.runtime.sampling.engine_source", "generate_and_judge"
 SLOTS, ENGINES = 1536, 16
 # The release's simulation tells no CPU time, so both are timed from outside.
 TIMED = """
 import runpy, sys, time
-from {package} import sampling
+import {module} as sampling
 
-real = sampling.sample_and_judge
+real = sampling.{function}
 
 def timed(*arguments):
     began = time.process_time()
     real(*arguments)
     print("CPU", time.process_time() - began)
 
-sampling.sample_and_judge = timed
+sampling.{function} = timed
 runpy.run_module("tests.perf.simulation", run_name="__main__", alter_sys=True)
 """
 
 
-def measured(tree, package, samples, *parts):
+def measured(tree, sampler, samples, *parts):
     """Seconds of the driver's CPU for 1,000 samples, and samples/s, by the code in `tree`. Its
-    simulation imports `sampling` from `package`."""
+    simulation calls `sampler`, a module and a function."""
+    module, function = sampler
     load = map(str, (samples, SLOTS, SLOTS, ENGINES, *parts))
-    command = [sys.executable, "-c", TIMED.format(package=package), "one", *load]
+    command = [sys.executable, "-c", TIMED.format(module=module, function=function), "one", *load]
     there = {**os.environ, "PYTHONPATH": str(tree)}
     lines = subprocess.check_output(command, cwd=tree, env=there, text=True).splitlines()
     told = json.loads(lines[-1])
@@ -53,9 +55,9 @@ def main(samples="40000"):
         # The release's `tests` is a namespace package, to which Python would prefer today's.
         Path(released, "tests", "__init__.py").touch()
         found = {
-            "released": measured(released, "haloforge", samples),
-            "no coordinators": measured(ROOT, "haloforge.legacy", samples),
-            "coordinators": measured(ROOT, "haloforge.legacy", samples, 2),
+            "released": measured(released, ("haloforge.sampling", "sample_and_judge"), samples),
+            "no coordinators": measured(ROOT, SAMPLER, samples),
+            "coordinators": measured(ROOT, SAMPLER, samples, 2),
         }
     ours, reference = found["coordinators"][0], found["released"][0]
     note = "; ".join(

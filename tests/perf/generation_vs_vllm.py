@@ -46,8 +46,8 @@ def ours():
     from haloforge.rollout.settings import Sampling
     from haloforge.rollout.stage import Requests, rollout_stage
     from haloforge.runtime.session import Session
-    from haloforge.schema.sample_blocks import samples_in
     from haloforge.tasks.chat import render_prompt
+    from tests.support.blocks import samples_in
 
     sampling = Sampling(
         temperature=TEMPERATURE, top_p=1.0, max_tokens=MAX_TOKENS, stop_at_fence=False

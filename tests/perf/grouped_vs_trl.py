@@ -11,7 +11,6 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from haloforge.config import Settings
-from haloforge.legacy.training import train
 from haloforge.runtime.session import Session
 from haloforge.tasks.sft import read_sft
 from haloforge.train.examples import encode_rows
@@ -19,6 +18,7 @@ from haloforge.train.plan import plan_steps
 from haloforge.train.settings import TrainSettings
 from tests.perf.measuring import number_format
 from tests.perf.training import base_path, threads
+from tests.support.training import train
 
 STEPS, BATCH, MAX_LENGTH = 12, 16, 2048
 TRL = {

@@ -15,15 +15,15 @@ from tempfile import TemporaryDirectory
 
 import numpy as np
 import torch
-from haloforge.train.moments import Moments
 from safetensors.torch import load_file
 
 from haloforge.config import Settings
 from haloforge.model.bases import BUNDLED, resolve_base
 from haloforge.runtime.session import Session
-from haloforge.train.record import Record
+from haloforge.train.optimizer_moments import Moments
+from haloforge.train.record import TokenRecord
 from haloforge.train.settings import TrainSettings
-from haloforge.train.trainer import train
+from tests.support.training import train
 
 LENGTHS = np.geomspace(200, 6000, 16).round().astype(int).reshape(4, 4)
 PROMPTS = (150, 300, 600, 600)
@@ -50,7 +50,7 @@ def records():
     for lengths, prompt in zip(LENGTHS, map(piece, PROMPTS), strict=True):
         for completion in map(piece, lengths - len(prompt)):
             mask = [False] * len(prompt) + [True] * len(completion)
-            yield Record(prompt + completion, mask, weight=random.normal(), batch=0)
+            yield TokenRecord(prompt + completion, mask, weight=random.normal(), batch=0)
 
 
 def step(model, output):

@@ -21,12 +21,13 @@ import ray
 
 from haloforge.config import load_settings
 from haloforge.console.progress import Report
-from haloforge.legacy import sampling
 from haloforge.observe.observer import Observer
 from haloforge.raft.select import select
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.settings import Sampling
 from haloforge.runtime.sampling import engine_source
+from haloforge.runtime.sampling.engine_source import generate_and_judge
+from haloforge.runtime.sampling.source import SamplingJob
 from haloforge.schema import Problem
 from haloforge.system.placement import Fleet
 from tests.perf.measuring import local_ray
@@ -67,10 +68,19 @@ def cycle(pool, settings, samples, run):
     began, worked = time.monotonic(), time.process_time()
     with observer.phase("sample_and_verify", 1):
         observer.ended("cycle 0")  # whose report is written meanwhile
-        sampling.sample_and_judge(
-            session, pool.policy, problems, max(1, samples // _PROBLEMS), shape,
-            "simulated", 1, run / "cycle_1", "simulated",
-        )  # fmt: skip
+        generate_and_judge(
+            session,
+            SamplingJob(
+                pool.policy,
+                problems,
+                max(1, samples // _PROBLEMS),
+                shape,
+                "simulated",
+                1,
+                run / "cycle_1",
+                "simulated",
+            ),
+        )
     with observer.phase("select", 1):
         found = select(run, 1, problems, settings.raft, settings.verify, 0)
         observer.selected(found.summary(), asdict(found.health))

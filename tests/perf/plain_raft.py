@@ -31,7 +31,8 @@ from transformers import (
 
 from haloforge.rollout.engine import FENCE_LINE, Prompt, must_continue
 from haloforge.schema import Problem
-from haloforge.tasks.chat import encode_example, end_of_turn_ids, render_prompt
+from haloforge.tasks.chat import end_of_turn_ids, render_prompt
+from haloforge.tasks.encoding import encode_example
 from haloforge.tasks.problems import answer_start
 
 BATCH = 64

@@ -2,7 +2,7 @@
 
 The engine (its two processes) has core 0, and all else core 1: driver, Ray, verifier, boxes. A
 round, in a process of its own, does three things with one engine, from the first request to the
-last commit: both together (`sample_and_judge`); verification alone, of the very samples that gave;
+last commit: both together (`generate_and_judge`); verification alone, of the samples it gave;
 generation alone (`rollout_stage`, consumed, nothing judged). No start-up counts: engine and Ray are
 warm, and verification alone begins with its first verdict. Samples differ from draw to draw, so
 generation alone counts in tokens/s, for as many tokens as both together made. No verdict comes from
@@ -23,19 +23,20 @@ import psutil
 import ray
 
 from haloforge.config import load_settings
-from haloforge.legacy.sampling import sample_and_judge
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.settings import Sampling
 from haloforge.rollout.stage import Requests, rollout_stage
+from haloforge.runtime.sampling.engine_source import generate_and_judge
 from haloforge.runtime.sampling.judging import judged_rows
+from haloforge.runtime.sampling.source import SamplingJob
 from haloforge.runtime.session import Session
-from haloforge.schema.sample_blocks import samples_in
 from haloforge.store.shards import ShardWriter, read_judged
 from haloforge.tasks.chat import render_prompt
 from haloforge.tasks.problems import answer_start, read_problems
 from haloforge.verify.workers.stored import StoredSamples
 from tests.perf.generation_vs_vllm import ENGINE
 from tests.perf.measuring import apart, spread
+from tests.support.blocks import samples_in
 
 MODULE = "tests.perf.raft_overlap"
 SAMPLES = 2
@@ -52,10 +53,12 @@ def bind(process, core):
 
 
 def together(session, policy, problems, folder):
-    """Seconds of `sample_and_judge`."""
+    """Seconds of `generate_and_judge`."""
     began = time.monotonic()
     title = folder.name
-    sample_and_judge(session, policy, problems, SAMPLES, SAMPLING, title, 0, folder, title)
+    generate_and_judge(
+        session, SamplingJob(policy, problems, SAMPLES, SAMPLING, title, 0, folder, title)
+    )
     return time.monotonic() - began
 
 

@@ -17,7 +17,8 @@ from haloforge.config import load_settings
 from haloforge.model.bases import resolve_base
 from haloforge.rollout.cpu.shared_rows import share_equal_rows
 from haloforge.rollout.engine import EngineSpec
-from haloforge.rollout.vllm_engine import engine_arguments, prepare_process
+from haloforge.rollout.vllm_arguments import engine_arguments
+from haloforge.rollout.vllm_engine import prepare_process
 
 PROBLEMS, SAMPLES, REPEATS = 32, 6, 2
 

@@ -49,13 +49,14 @@ import ray
 import ray.data
 
 from haloforge.config import load_settings
-from haloforge.legacy import sampling
 from haloforge.plan.fit import plan
 from haloforge.raft.select import select
 from haloforge.rollout import stage
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.settings import Sampling
 from haloforge.runtime.sampling import engine_source, judging, ray_data_pass
+from haloforge.runtime.sampling.engine_source import generate_and_judge
+from haloforge.runtime.sampling.source import SamplingJob
 from haloforge.schema import SAMPLE_SCHEMA, VERDICT_SCHEMA, Problem, digest
 from haloforge.schema.sample_blocks import judged_block, samples_of
 from haloforge.store.shards import read_judged
@@ -197,10 +198,19 @@ def simulate(
         run = Path(folder)
         before, began = driver.memory_info().rss, time.monotonic()
         worked = sum(driver.cpu_times()[:2])
-        sampling.sample_and_judge(
-            session, pool.policy, problems, samples // len(problems), shape,
-            "simulated", 1, run / "cycle_1", "simulated",
-        )  # fmt: skip
+        generate_and_judge(
+            session,
+            SamplingJob(
+                pool.policy,
+                problems,
+                samples // len(problems),
+                shape,
+                "simulated",
+                1,
+                run / "cycle_1",
+                "simulated",
+            ),
+        )
         seconds = time.monotonic() - began
         worked = sum(driver.cpu_times()[:2]) - worked
         written = sum(each["request_s"] for each in ray.get([a.facts.remote() for a in actors]))
@@ -270,10 +280,19 @@ def committing(samples=40 * 4096, tokens=_ANSWER_TOKENS):
     shape = Sampling(temperature=0.7, top_p=1.0, max_tokens=tokens, stop_at_fence=True)
     with tempfile.TemporaryDirectory() as folder:
         began = time.process_time()
-        sampling.sample_and_judge(
-            session, SimpleNamespace(probe=None), problems, samples // len(problems), shape,
-            "simulated", 1, Path(folder), "simulated",
-        )  # fmt: skip
+        generate_and_judge(
+            session,
+            SamplingJob(
+                SimpleNamespace(probe=None),
+                problems,
+                samples // len(problems),
+                shape,
+                "simulated",
+                1,
+                Path(folder),
+                "simulated",
+            ),
+        )
         worked = time.process_time() - began - making
     return {"samples": samples, "driver CPU s/1,000": round(1000 * worked / samples, 3)}
 

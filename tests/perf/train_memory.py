@@ -43,10 +43,10 @@ def main():
 
 def measured(count, steps):
     """One run of training on `count` rows: the most that each kind of process held, in MiB."""
-    from haloforge.legacy.training import train
     from haloforge.tasks.sft import read_sft
     from haloforge.train.settings import TrainSettings
     from tests.support.builders.tiny import make_tiny_model
+    from tests.support.training import train
 
     most = {}
     over = threading.Event()

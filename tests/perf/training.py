@@ -72,7 +72,7 @@ def ours_with_ratio():
 
 def ours(workers=1, threads_each=None, given=None, **choices):
     """Trained tokens/s of `train`: Ray Data, Ray Train, DeepSpeed, metrics and all."""
-    from haloforge.legacy.training import train
+    from tests.support.training import train
 
     seen = []
     settings = SETTINGS.model_copy(update={"workers": workers})
@@ -91,7 +91,7 @@ def encoded():
     """Each row's tokens, and of each whether it is trained on."""
     from transformers import AutoTokenizer
 
-    from haloforge.tasks.chat import encode_example
+    from haloforge.tasks.encoding import encode_example
 
     tokenizer = AutoTokenizer.from_pretrained(base_path())
     found = [encode_example(tokenizer, row["messages"], SETTINGS.max_length) for row in rows()]

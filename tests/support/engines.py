@@ -10,8 +10,8 @@ from haloforge.rollout.engine import Prompt
 from haloforge.rollout.pool import EnginePool
 from haloforge.rollout.settings import RolloutSettings, Sampling
 from haloforge.rollout.stage import Requests, rollout_stage
-from haloforge.schema.sample_blocks import samples_in
 from haloforge.system.placement import Cluster, place
+from tests.support.blocks import samples_in
 from tests.support.processes import wait_until
 
 SAMPLING = Sampling(temperature=0.0, top_p=1.0, max_tokens=150, stop_at_fence=False)

@@ -6,9 +6,9 @@ from contextlib import closing
 
 from haloforge.episodes.episode import Episode, EpisodeSetup
 from haloforge.episodes.shell import SUBMIT
+from haloforge.model.tokenizer import CHATML_TEMPLATE
 from haloforge.rollout.custom_environment import find_environment
 from haloforge.rollout.settings import RolloutSettings, sampling_of
-from haloforge.tasks.chat import CHATML_TEMPLATE
 from haloforge.tasks.parsing import parse_problem
 from haloforge.tasks.tools import ToolCall
 from haloforge.verify.settings import VerifySettings

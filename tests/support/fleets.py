@@ -7,10 +7,10 @@ import ray
 import ray.data
 
 from haloforge.schema import Problem, Verdict
-from haloforge.schema.sample_blocks import judged_in
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.workers.stage import verify_stage
 from haloforge.verify.workers.stored import StoredSamples
+from tests.support.blocks import judged_in
 
 SCRIPTED = """
 import os, pathlib, signal, time

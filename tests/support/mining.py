@@ -1,7 +1,8 @@
 """Mines small projects in this process."""
 
 from haloforge.config import load_settings
-from haloforge.data.mine.mine import Choices, mine
+from haloforge.data.mine.mine import mine
+from haloforge.data.mine.miner import Choices
 from haloforge.tasks.problems import read_problems
 from tests.support.judging import verify_completion
 from tests.support.shop import write_project

@@ -4,9 +4,8 @@ import time
 
 import pyarrow.fs as pafs
 
-from haloforge.model.adapter import INFO_FILE
 from haloforge.store import remote
-from haloforge.store.layout import IDENTITY
+from haloforge.store.layout import IDENTITY, INFO_FILE
 from haloforge.store.remote import run_folder
 from haloforge.store.shards import ShardWriter
 from tests.support.builders.results import judged

@@ -30,7 +30,7 @@ from haloforge.tasks.forms.adapter import (
 )
 from haloforge.tasks.forms.cases import Tests
 from haloforge.tasks.forms.fields import cases, flag, number, text, texts
-from haloforge.tasks.problems import append_language_request
+from haloforge.tasks.language_request import append_language_request
 from haloforge.verify.extraction.extract import extract
 
 # Both data sets require the columns in STATEMENT, and may have those in BESIDE.

@@ -15,7 +15,7 @@ from haloforge.files.rows import Row
 from haloforge.tasks.forms.adapter import Adapted, LeftOut, solved, unix
 from haloforge.tasks.forms.cases import Tests
 from haloforge.tasks.forms.fields import judge_in, text
-from haloforge.tasks.problems import append_language_request
+from haloforge.tasks.language_request import append_language_request
 from haloforge.tasks.tested_names import with_names_shown
 
 SMALLEST_MB = 64

@@ -20,7 +20,7 @@ from haloforge.files.rows import Row
 from haloforge.files.specs import read_spec, yaml_text
 from haloforge.tasks.forms.adapter import names_in, no_problem
 from haloforge.tasks.literals import unpacked
-from haloforge.tasks.problems import parse_problem
+from haloforge.tasks.parsing import parse_problem
 from haloforge.tasks.task import Task
 from haloforge.tasks.tested_names import hidden_names, names_to_define
 

@@ -35,8 +35,9 @@ from haloforge.data.validate.words import grams, words
 from haloforge.files.jsonl import JsonLines, write_jsonl, write_lines
 from haloforge.schema import Problem
 from haloforge.store.outputs import Outputs
-from haloforge.tasks.problems import parse_problem
-from haloforge.tasks.sft import reference_conversations, to_chatml
+from haloforge.tasks.demonstrations import reference_conversations
+from haloforge.tasks.parsing import parse_problem
+from haloforge.tasks.sft import to_chatml
 
 # The names of two temporary files, with the parsed problems and with their probes.
 CANDIDATES = "candidates.jsonl"

@@ -28,7 +28,7 @@ from haloforge.runtime.toolchains import check_problems
 from haloforge.schema import Message
 from haloforge.store.outputs import Outputs
 from haloforge.store.run import identity_of, open_run, stored_identity
-from haloforge.tasks.problems import parse_problem
+from haloforge.tasks.parsing import parse_problem
 from haloforge.verify.references import reference_settings
 from haloforge.verify.toolchains.environment import record_of
 

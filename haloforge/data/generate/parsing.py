@@ -22,10 +22,10 @@ from haloforge.files.rows import Row
 from haloforge.languages.python_parser import parse_module
 from haloforge.schema import UNPARSED, Problem
 from haloforge.tasks.chat import MARKS
+from haloforge.tasks.demonstrations import reference_conversations
 from haloforge.tasks.forms.fields import cases
 from haloforge.tasks.forms.problem import problem_with_tested_names
-from haloforge.tasks.problems import append_language_request
-from haloforge.tasks.sft import reference_conversations
+from haloforge.tasks.language_request import append_language_request
 from haloforge.verify.extraction.blocks import answer_text, blocks
 from haloforge.verify.extraction.extract import extract
 from haloforge.verify.extraction.normalise import normalise

@@ -28,8 +28,7 @@ from haloforge.data.mine.ecosystems import (
 )
 from haloforge.data.mine.findings import Reason
 from haloforge.data.mine.frozen import Frozen, frozen_files
-from haloforge.data.mine.miner import Choices as Choices
-from haloforge.data.mine.miner import Miner, Mining
+from haloforge.data.mine.miner import Choices, Miner, Mining
 from haloforge.data.mine.output import Written
 from haloforge.data.mine.problems import Results, problems_and_reasons
 from haloforge.data.mine.prompt import Count

@@ -19,9 +19,11 @@ from haloforge.errors import InputError
 from haloforge.files.streams import read_objects
 from haloforge.schema import Problem
 from haloforge.tasks.benchmark_problems import read_source
+from haloforge.tasks.bundled import STARTER
 from haloforge.tasks.conversations import turns_of
 from haloforge.tasks.forms.native import is_public, problem_in
-from haloforge.tasks.problems import STARTER, parse_problem, starter_problems
+from haloforge.tasks.parsing import parse_problem
+from haloforge.tasks.problems import starter_problems
 from haloforge.tasks.suites import PREFIX, SUITES, each_problem, suite_of
 from haloforge.verify.extraction.extract import extract
 

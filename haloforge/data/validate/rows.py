@@ -17,23 +17,17 @@ from haloforge.files.rows import given_fields
 from haloforge.schema import Message, asked_turns
 from haloforge.tasks.attachments import SHOWN_SCHEMA
 from haloforge.tasks.chat import MARKS, ROLES, parse_chatml
-from haloforge.tasks.conversations import (
-    is_pair,
-    parse_row,
-    read_turns,
-    to_native_format,
-    turns_of_pair,
-)
+from haloforge.tasks.conversations import is_pair, parse_row, to_native_format, turns_of_pair
 from haloforge.tasks.conversations import text as text_in
-from haloforge.tasks.demonstrations import conversation, is_blank
+from haloforge.tasks.demonstrations import check_messages, conversation, is_blank
 from haloforge.tasks.forms.native import is_public, problem_in
 from haloforge.tasks.forms.row_tests import TEST_COLUMNS
 from haloforge.tasks.keys import digest64
 from haloforge.tasks.language_request import without_note
-from haloforge.tasks.problems import is_answered, parse_problem
-from haloforge.tasks.sft import check_messages
+from haloforge.tasks.parsing import is_answered, parse_problem
 from haloforge.tasks.task import Task
 from haloforge.tasks.tools import CALLS, FUNCTIONS, TOOL, TOOLS, TRAJECTORY, tools_in, uses_tools
+from haloforge.tasks.turns import read_turns
 from haloforge.verify.extraction.extract import extract
 from haloforge.verify.toolchains import language_of
 

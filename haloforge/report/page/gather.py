@@ -19,7 +19,6 @@ from haloforge.benchmark.results import RESULTS, Result, on_common_problems
 from haloforge.console.sanitize import clipped, visible
 from haloforge.console.secrets import redacted
 from haloforge.errors import InputError
-from haloforge.model.adapter import INFO_FILE
 from haloforge.report.page.activity import read_activity
 from haloforge.report.page.columns import count
 from haloforge.report.page.files import Files, mapping, number
@@ -27,7 +26,7 @@ from haloforge.report.page.run import Cycle, Kind, Measured, Note, Run, Step, Tr
 from haloforge.report.page.samples import ShownSample, pick_samples
 from haloforge.report.page.status import STAGES, status_of
 from haloforge.store import layout
-from haloforge.store.layout import CycleFolder, RunFolder, training_folder
+from haloforge.store.layout import INFO_FILE, CycleFolder, RunFolder, training_folder
 from haloforge.store.repairs import later_attempts
 from haloforge.store.shards import stored_restarts, working_seconds
 

@@ -32,8 +32,7 @@ from haloforge.schema import UNPARSED
 from haloforge.tasks import format_5
 from haloforge.tasks.forms.arguments import argument_lists, parameters_shown
 from haloforge.tasks.forms.code_tests import code_fields, is_python
-from haloforge.tasks.forms.python_calls import LIMITS as LIMITS
-from haloforge.tasks.forms.python_calls import code_for_calls
+from haloforge.tasks.forms.python_calls import LIMITS, code_for_calls
 from haloforge.tasks.literals import literal, unpacked
 from haloforge.tasks.packed_tests import is_packed, unpack_tests
 

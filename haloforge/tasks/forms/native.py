@@ -34,7 +34,6 @@ from haloforge.tasks.columns import (
     refuse_misspelt,
 )
 from haloforge.tasks.conversations import (
-    TOOL,
     as_pair,
     is_pair,
     to_native_format,
@@ -52,9 +51,7 @@ from haloforge.tasks.forms.answers import (
     labels,
 )
 from haloforge.tasks.forms.cases import COLUMNS, NAME_COLUMNS
-from haloforge.tasks.forms.problem import problem_with_tested_names as problem_with_tested_names
-from haloforge.tasks.forms.problem import prompt_fields as prompt_fields
-from haloforge.tasks.forms.problem import without_empty
+from haloforge.tasks.forms.problem import problem_with_tested_names, prompt_fields, without_empty
 from haloforge.tasks.forms.row_tests import (
     TEST_COLUMNS,
     require_tests_read,
@@ -76,7 +73,7 @@ from haloforge.tasks.parsing import (
     parse_native_problem,
     parse_problem,
 )
-from haloforge.tasks.tools import uses_tools
+from haloforge.tasks.tools import TOOL, uses_tools
 
 OTHER_FIELDS = {*Problem.model_fields} - {"prompt", "messages", "prefix"}
 """The fields of a problem other than its question."""

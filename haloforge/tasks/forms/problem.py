@@ -15,7 +15,8 @@ from haloforge.files.rows import Row, without_nulls
 from haloforge.schema import Message, Problem, digest
 from haloforge.tasks import literals
 from haloforge.tasks.attachments import implied_judge
-from haloforge.tasks.conversations import VERL_REWARD_COLUMNS, read_turns, turns_in
+from haloforge.tasks.columns import VERL_REWARD_COLUMNS
+from haloforge.tasks.conversations import turns_in
 from haloforge.tasks.forms.adapter import (
     Adapted,
     Adapter,
@@ -40,6 +41,7 @@ from haloforge.tasks.forms.verl import PRELUDE, SHAPES, without_verl
 from haloforge.tasks.parsing import is_answered, judge_advice, language_of_code, parse_problem
 from haloforge.tasks.task import Task
 from haloforge.tasks.tested_names import with_names_shown
+from haloforge.tasks.turns import read_turns
 from haloforge.verify.kinds import judge_named
 from haloforge.verify.toolchains import language_of
 

@@ -11,9 +11,11 @@ from typing import Any
 
 from haloforge.files.rows import Row
 from haloforge.tasks import format_5
-from haloforge.tasks.conversations import VERL_REWARD_COLUMNS, question_in, read_turns, turns_in
+from haloforge.tasks.columns import VERL_REWARD_COLUMNS
+from haloforge.tasks.conversations import question_in, turns_in
 from haloforge.tasks.forms.adapter import shape
 from haloforge.tasks.forms.fields import text, unpacked, wrong
+from haloforge.tasks.turns import read_turns
 
 APPS_PRELUDE = """\
 import collections, fractions, heapq, itertools, math, random, sys, time

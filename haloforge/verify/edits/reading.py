@@ -25,7 +25,6 @@ from haloforge.verify.edits.lines import lines_of
 from haloforge.verify.edits.replacements import (
     CLOSING,
     OPENING,
-    Replacement,
     begins_replacement,
     read_replacement,
 )
@@ -92,17 +91,6 @@ def edits_in(text: str, draft: Draft) -> list[Edit | Rewrite]:
     if _BARE_PYTHON.match(text) and lacks_opening_fence:
         text = f"```python\n{text}"
     return _EditReader(text, draft).read()
-
-
-def replacements_in(text: str, draft: Draft) -> list[Replacement]:
-    """Returns the search-and-replace blocks of a text. Raises EditError if an edit is malformed."""
-    return [each for each in edits_in(text, draft) if isinstance(each, Replacement)]
-
-
-def rewrites_in(text: str, draft: Draft) -> list[Rewrite]:
-    """Returns the code blocks of a text that contain plain code, without edit markers. Raises
-    EditError if an edit is malformed."""
-    return [each for each in edits_in(text, draft) if isinstance(each, Rewrite)]
 
 
 def without_reasoning(completion: str) -> str:

@@ -10,8 +10,8 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 
 from haloforge.verify.project.judge import Run
-from haloforge.verify.project.pytest_main import ALWAYS_EQUAL_TEST
 from haloforge.verify.project.pytest_setup import aliases
+from haloforge.verify.project.python_checks import ALWAYS_EQUAL_TEST
 from haloforge.verify.project.runner import TestResult
 
 NOT_FOUND = "the test command does not find this test"

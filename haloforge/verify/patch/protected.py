@@ -12,8 +12,9 @@ from collections.abc import Collection
 from haloforge.schema import Problem
 from haloforge.verify.edits.draft import folders_above
 from haloforge.verify.judges.tests import PACKAGES
-from haloforge.verify.project.pytest_main import BUNDLE, REQUEST
+from haloforge.verify.project.pytest_main import BUNDLE
 from haloforge.verify.project.python import PYTEST_CONFIG_FILES
+from haloforge.verify.project.python_checks import REQUEST
 from haloforge.verify.storage.trees import Tree
 from haloforge.verify.toolchains.environment import PYTHON, Environment
 

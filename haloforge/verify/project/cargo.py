@@ -20,8 +20,7 @@ from haloforge.languages.rust import LINKER, RUST
 from haloforge.sandbox.places import Places
 from haloforge.sandbox.process import RunResult
 from haloforge.verify.project import cargo_manifests, cargo_report, rust_tests
-from haloforge.verify.project.cargo_manifests import is_local as is_local
-from haloforge.verify.project.cargo_manifests import toml_text as toml_text
+from haloforge.verify.project.cargo_manifests import toml_text
 from haloforge.verify.project.cargo_report import TARGET_OPTIONS
 from haloforge.verify.project.runner import (
     JUDGE_FOLDER,

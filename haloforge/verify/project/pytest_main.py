@@ -20,9 +20,6 @@ from pathlib import Path
 from typing import Any
 
 from haloforge.verify.project.pytest_setup import Cases, activate, import_roots, options, plugins
-from haloforge.verify.project.python_checks import ALWAYS_EQUAL_TEST as ALWAYS_EQUAL_TEST
-from haloforge.verify.project.python_checks import REPORT_FD as REPORT_FD
-from haloforge.verify.project.python_checks import REQUEST as REQUEST
 from haloforge.verify.project.python_checks import (
     Comparisons,
     exit_status,

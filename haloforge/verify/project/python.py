@@ -96,7 +96,7 @@ class PythonRunner(Runner):
 
     def shell(self, tree: Tree, place: Workplace) -> Launch:
         """Returns the command that sets up `python` and `pytest` for an agent's shell."""
-        call = f"activate_shell({pytest_main.REQUEST!r}, {pytest_main.BUNDLE!r}, {PROJECT!r})"
+        call = f"activate_shell({python_checks.REQUEST!r}, {pytest_main.BUNDLE!r}, {PROJECT!r})"
         command = python_command(script_calling(call, pytest_setup), place.sandbox.places)
         tests = self.launch(arguments=(), tree=tree, solution_files=(), place=place, token="")
         return Launch(command, tree, files=tests.files)
@@ -229,7 +229,7 @@ def _request(
         "variables": dict(word.split("=", 1) for word in places.interpreter().command[1:-1]),
         "provides_pytest": _parts_of_pytest(tree),
     }
-    return {pytest_main.REQUEST: json.dumps(request).encode()}
+    return {python_checks.REQUEST: json.dumps(request).encode()}
 
 
 def _parts_of_pytest(tree: Tree) -> tuple[str, ...]:

@@ -13,7 +13,6 @@ import time
 from dataclasses import replace
 from pathlib import Path
 
-from haloforge.languages.sql_clauses import is_ordered as is_ordered
 from haloforge.sandbox.limits import MIB
 from haloforge.sandbox.mirrors import reachable
 from haloforge.sandbox.process import RunResult
@@ -26,8 +25,7 @@ from haloforge.verify.sql import query as in_sandbox
 from haloforge.verify.sql.databases import FILE, address_of, is_script
 from haloforge.verify.sql.rules import RULES, ExpectedRows, Reward, Rule
 from haloforge.verify.sql.running import Runner, Source, tables_of
-from haloforge.verify.sql.tables import DIGITS as DIGITS
-from haloforge.verify.sql.tables import Table as Table
+from haloforge.verify.sql.tables import Table
 from haloforge.verify.storage.snapshots import local_snapshot
 
 

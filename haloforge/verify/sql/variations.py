@@ -18,11 +18,7 @@ from random import Random
 
 from haloforge.errors import AT_FAULT, ProblemFaultError
 from haloforge.languages.sql_clauses import with_ties_broken
-from haloforge.schema import Limits
 from haloforge.verify.judges.judgement import failure
-from haloforge.verify.limits import run_limits
-from haloforge.verify.sandbox import Sandbox
-from haloforge.verify.settings import VerifySettings
 from haloforge.verify.sql.conditions import Conditions
 from haloforge.verify.sql.databases import opened
 from haloforge.verify.sql.filling import Filling, Freedom
@@ -31,7 +27,6 @@ from haloforge.verify.sql.running import (
     VARIED_ROWS,
     Request,
     Runner,
-    Source,
     tables_of,
     variation_address,
 )
@@ -182,11 +177,3 @@ class Variations:
         tables = [table.rounded() for table in tables_of(result)[1:]]
         self._error = next((table.error for table in tables if table.error), self._error)
         return tables
-
-
-def variations_of(source: Source, reference: str) -> list[bytes]:
-    """Returns the content of each variation of a database, using a new sandbox with the default
-    limits."""
-    settings = VerifySettings()
-    with closing(Sandbox.probe(settings)) as sandbox:
-        return Variations(reference, Runner(source, sandbox, run_limits(settings, Limits()))).files

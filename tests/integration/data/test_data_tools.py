@@ -11,9 +11,10 @@ import pytest
 from haloforge.config import load_settings
 from haloforge.console.sanitize import visible
 from haloforge.data.sidecar import read_sidecar
-from haloforge.legacy.sampling import sample_and_judge
 from haloforge.model.policy import resolve_policy
 from haloforge.raft.stage_settings import raft_sampling
+from haloforge.runtime.sampling.engine_source import generate_and_judge
+from haloforge.runtime.sampling.source import SamplingJob
 from haloforge.runtime.session import Session
 from haloforge.tasks.problems import UNTESTED, fixed_subset, read_problems
 from tests.support.runs import jsonl
@@ -152,10 +153,11 @@ def test_that_nothing_is_tested_is_said_before_engines_start(
     tested = {"prompt": "x", "language": "python", "tests": [{"stdin": "", "stdout": "1"}]}
     for problems in (read_problems(str(path)), read_problems(str(jsonl(path, [tested])))):
         with pytest.raises(ReachedError):
-            sample_and_judge(
-                *(session, resolve_policy(str(tiny_model)), problems, 1, raft_sampling(settings)),
+            job = SamplingJob(
+                *(resolve_policy(str(tiny_model)), problems, 1, raft_sampling(settings)),
                 *("run", 1, tmp_path / "samples", "raft cycle 1"),
             )
+            generate_and_judge(session, job)
     assert [line for line in said if "tests" in line] == [f"raft cycle 1: {UNTESTED}"]
 
 

@@ -12,8 +12,10 @@ from haloforge.data.generate.probes import probes
 from haloforge.data.generate.topic import Topic, find_topic
 from haloforge.data.sidecar import outputs_with_sidecars
 from haloforge.errors import ResourceError
+from haloforge.languages import LANGUAGES
 from haloforge.schema import Problem
-from haloforge.tasks.problems import LANGUAGES, parse_problem, read_problems
+from haloforge.tasks.parsing import parse_problem
+from haloforge.tasks.problems import read_problems
 from haloforge.tasks.sft import read_sft
 from haloforge.verify.verifier import require_toolchains
 from tests.support.builders.generating import OWN, in_this_process

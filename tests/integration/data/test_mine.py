@@ -10,7 +10,8 @@ import pytest
 
 from haloforge.config import load_settings
 from haloforge.data.mine import checks
-from haloforge.data.mine.mine import Choices, mine
+from haloforge.data.mine.mine import mine
+from haloforge.data.mine.miner import Choices
 from haloforge.stages.submit import attached_to
 from haloforge.tasks.problems import read_problems
 from haloforge.verify.settings import VerifySettings

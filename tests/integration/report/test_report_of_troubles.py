@@ -12,6 +12,7 @@ from haloforge.config import load_settings
 from haloforge.console.progress import Report
 from haloforge.model.adapter import AdapterInfo, finish_training
 from haloforge.model.policy import resolve_policy
+from haloforge.model.tokenizer import CHATML_TEMPLATE
 from haloforge.observe.observer import Observer
 from haloforge.raft import cycle as loop
 from haloforge.raft import phases
@@ -20,7 +21,6 @@ from haloforge.runtime.outage_watch import OutageWatch
 from haloforge.store.layout import REPORT
 from haloforge.store.shards import read_judged
 from haloforge.system.placement import Fleet
-from haloforge.tasks.chat import CHATML_TEMPLATE
 from haloforge.train.metrics import StepMetrics
 from tests.support.builders.tiny import make_tiny_model
 from tests.support.builders.troubled import TroubledEngine

@@ -15,14 +15,17 @@ from ray.exceptions import WorkerCrashedError
 
 from haloforge.config import load_settings
 from haloforge.errors import InfraError
-from haloforge.legacy.sampling import sample_and_judge
+from haloforge.rollout.dispatch import Dispatch
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.settings import Sampling
-from haloforge.rollout.stage import Dispatch, Requests, rollout_stage
+from haloforge.rollout.stage import Requests, rollout_stage
+from haloforge.runtime.sampling.engine_source import generate_and_judge
+from haloforge.runtime.sampling.source import SamplingJob
 from haloforge.schema import Problem, sample_id
-from haloforge.schema.sample_blocks import samples_in, samples_of
+from haloforge.schema.sample_blocks import samples_of
 from haloforge.store.shards import read_judged
 from haloforge.system.placement import Fleet
+from tests.support.blocks import samples_in
 from tests.support.fakes.session import FakeSession
 from tests.support.fakes.sleeping_engine import (
     DEADLY,
@@ -214,7 +217,9 @@ def test_every_sample_is_judged_or_given_up_and_those_again_the_next_time(
         engines=lambda _: pool_of([fencing]),
     )
     policy = SimpleNamespace(probe=None)
-    sample_and_judge(session, policy, problems, 2, SAMPLING, "run", 1, folder, "toy", raw=True)
+    generate_and_judge(
+        session, SamplingJob(policy, problems, 2, SAMPLING, "run", 1, folder, "toy", raw=True)
+    )
     judged = list(read_judged(folder))
     assert sorted((row.sample["problem_id"], row.sample["index"]) for row in judged) == [
         (f"p{n}", index) for n in range(6) for index in range(2)
@@ -228,7 +233,7 @@ def test_every_sample_is_judged_or_given_up_and_those_again_the_next_time(
     folder = elsewhere(monkeypatch, tmp_path)
     session.settings = own_settings(tmp_path / "mild.py", SCRIPTED)
     session.engines = lambda _: pytest.fail("a sample was drawn again")
-    sample_and_judge(session, policy, problems, 2, SAMPLING, "run", 1, folder, "toy")
+    generate_and_judge(session, SamplingJob(policy, problems, 2, SAMPLING, "run", 1, folder, "toy"))
     again = list(read_judged(folder))
     assert [row.sample for row in again] == [row.sample for row in judged]
     assert {row.verdict["outcome"] for row in again} == {"passed"}

@@ -9,10 +9,11 @@ import ray
 
 from haloforge.config import load_settings
 from haloforge.errors import InfraError
-from haloforge.legacy import sampling
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.settings import Sampling
 from haloforge.runtime.sampling import ray_data_pass
+from haloforge.runtime.sampling.engine_source import generate_and_judge
+from haloforge.runtime.sampling.source import SamplingJob
 from haloforge.schema import Problem
 from haloforge.schema.sample_blocks import rows_in
 from haloforge.store.shards import read_judged
@@ -67,8 +68,11 @@ def test_one_is_lost_and_no_sample_is(tmp_path, monkeypatch):
         engines=lambda _: pool,
     )
     try:
-        sampling.sample_and_judge(
-            session, pool.policy, problems, SAMPLES, SAMPLING, "run", 1, tmp_path / "run", "toy"
+        generate_and_judge(
+            session,
+            SamplingJob(
+                pool.policy, problems, SAMPLES, SAMPLING, "run", 1, tmp_path / "run", "toy"
+            ),
         )
     finally:
         ray.shutdown()

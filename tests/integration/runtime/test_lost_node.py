@@ -8,10 +8,11 @@ from ray.data import DataContext
 from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
 from haloforge.config import load_settings
-from haloforge.legacy import sampling
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.settings import Sampling
 from haloforge.runtime.sampling import judging, node_watch
+from haloforge.runtime.sampling.engine_source import generate_and_judge
+from haloforge.runtime.sampling.source import SamplingJob
 from haloforge.runtime.session import Session
 from haloforge.schema import Problem
 from haloforge.store.shards import read_judged
@@ -75,8 +76,9 @@ def test_a_verifier_without_room_is_waited_for_no_more(tmp_path, monkeypatch):
         killer = threading.Thread(target=_lose_a_node, args=(cluster, notes))
         killer.start()
         try:
-            sampling.sample_and_judge(
-                session, pool.policy, problems, 4, SAMPLING, "run", 1, tmp_path / "run", "toy"
+            generate_and_judge(
+                session,
+                SamplingJob(pool.policy, problems, 4, SAMPLING, "run", 1, tmp_path / "run", "toy"),
             )
         finally:
             killer.join()

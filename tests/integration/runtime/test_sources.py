@@ -7,18 +7,13 @@ from dataclasses import replace
 from threading import Event
 
 import pytest
-from haloforge.runtime.served_episodes import ServedEpisodes
 
-from haloforge.client.answer_log import Answers
-from haloforge.client.requests import converse
 from haloforge.config import load_settings
-from haloforge.console.progress import Stage
 from haloforge.errors import InfraError, StoppedError
 from haloforge.rollout.settings import sampling_of
 from haloforge.runtime.sampling.engine_source import EngineSource
-from haloforge.runtime.sampling.episodes import episode_setup, episode_verifiers
 from haloforge.runtime.sampling.server_source import ModelServer, ServerSource
-from haloforge.runtime.sampling.source import MissingSample, SamplingJob, Shortfall
+from haloforge.runtime.sampling.source import SamplingJob, Shortfall
 from haloforge.runtime.session import Session
 from haloforge.schema import Problem
 from haloforge.store.shards import read_judged, sample_shards
@@ -219,21 +214,3 @@ def test_a_failed_request_gives_no_sample(case):
     assert case.column("problem_id") == ["a", "c"]
     case.llm.script = lambda *_: "ok"
     case.finish()
-
-
-@pytest.mark.parametrize(("kind", "turns"), [("server", 2)])
-def test_the_released_interfaces_share_the_log_of_replies(case):
-    session = case.session
-    server = case.server
-    wanted = MissingSample("run", 1, PROBLEMS[0], 0)
-    setup = episode_setup(session, case.job.sampling, None)
-    with (
-        episode_verifiers(session, session.settings.verify, 1) as actors,
-        Answers(case.folder) as log,
-    ):
-        episodes = ServedEpisodes(actors, {"a": PROBLEMS[0]}, setup, log, wait_s=600)
-        dialogues = iter([episodes.dialogue(wanted.sample_id, "a")])
-        converse(server.backend, server.settings, dialogues, log, Stage("", 1, ""))
-    [sample], counts = server.samples(session, [wanted], None, case.job.sampling, case.folder, "")
-    assert sample.model_dump().items() >= episodes.played[wanted.sample_id].items()
-    assert (counts.answered, case.num_replies()) == (0, 2)

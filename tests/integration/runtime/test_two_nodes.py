@@ -9,9 +9,9 @@ from ray.cluster_utils import Cluster
 
 from haloforge.config import load_settings
 from haloforge.errors import InfraError
+from haloforge.rollout.dispatch import Dispatch
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.settings import Sampling
-from haloforge.rollout.stage import Dispatch
 from haloforge.runtime.session import Session
 from haloforge.system.placement import Fleet
 from tests.support.fakes.sleeping_engine import BoundEngine, MortalEngine, pool_of

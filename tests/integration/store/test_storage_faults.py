@@ -17,9 +17,9 @@ import pytest
 import torch
 
 from haloforge.errors import InfraError
-from haloforge.model.adapter import INFO_FILE
 from haloforge.store import bucket, lease, remote
 from haloforge.store.bucket import Bucket
+from haloforge.store.layout import INFO_FILE
 from haloforge.store.remote import cached_remote_folder, run_folder, upload_logs_if_remote
 from haloforge.store.run import move_durably, write_atomic
 from haloforge.store.shards import committed_ids

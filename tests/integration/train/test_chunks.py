@@ -7,10 +7,10 @@ import pytest
 import torch
 from transformers import AutoConfig, AutoModelForCausalLM
 
-from haloforge.legacy.training import train
 from haloforge.train.output_layer import chunk_tokens
 from haloforge.train.record import TokenRecord
 from haloforge.train.settings import TrainSettings
+from tests.support.training import train
 
 pytestmark = [pytest.mark.ray, pytest.mark.usefixtures("shared_ray")]
 VOCABULARY = 2**18

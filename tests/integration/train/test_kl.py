@@ -3,7 +3,6 @@
 import numpy as np
 import pytest
 
-from haloforge.legacy.training import train
 from haloforge.model.policy import resolve_policy
 from haloforge.model.scoring import score_tokens
 from haloforge.train.model import load_policy
@@ -12,6 +11,7 @@ from haloforge.train.record import TokenRecord
 from haloforge.train.settings import TrainSettings
 from tests.support.builders.adapters import random_adapter
 from tests.support.trained import assert_same, weights
+from tests.support.training import train
 
 pytestmark = [pytest.mark.ray, pytest.mark.usefixtures("shared_ray")]
 ROWS = [[*range(5, 25), *range(50 + n, 200 + 9 * n)] for n in range(3)]

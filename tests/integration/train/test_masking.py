@@ -6,7 +6,9 @@ from operator import itemgetter
 import pytest
 
 from haloforge.errors import InputError
-from haloforge.tasks.chat import CHATML_TEMPLATE, Encoded, encode_example, render_prompt
+from haloforge.model.tokenizer import CHATML_TEMPLATE
+from haloforge.tasks.chat import Encoded, render_prompt
+from haloforge.tasks.encoding import encode_example
 from haloforge.train.examples import encode_rows
 
 pytestmark = [pytest.mark.ray, pytest.mark.usefixtures("shared_ray")]

@@ -5,11 +5,11 @@ from contextlib import suppress
 import pytest
 
 from haloforge.errors import InputError
-from haloforge.legacy.training import train
 from haloforge.store.layout import OPTIMIZER
 from haloforge.train.optimizer_moments import Moments
 from haloforge.train.settings import LoraSettings, TrainSettings
 from tests.support.trained import assert_same, losses, weights
+from tests.support.training import train
 
 pytestmark = [pytest.mark.ray, pytest.mark.usefixtures("shared_ray")]
 RATE, STEPS = 1e-3, 3

@@ -7,7 +7,6 @@ import psutil
 import pytest
 from ray.util import placement_group, placement_group_table, remove_placement_group
 
-from haloforge.legacy.training import train
 from haloforge.runtime.optimizer_state import is_due, store_state_later
 from haloforge.store.layout import OPTIMIZER
 from haloforge.train.optimizer_moments import Moments
@@ -17,6 +16,7 @@ from haloforge.train.settings import LoraSettings, TrainSettings
 from haloforge.train.trainer import start_early
 from tests.support.processes import family, living, names, wait_until
 from tests.support.trained import assert_same, losses, wait_for_free_cpus, weights
+from tests.support.training import train
 
 pytestmark = [pytest.mark.ray, pytest.mark.usefixtures("local_ray")]
 RATE, STEPS = 1e-3, 5

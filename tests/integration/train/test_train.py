@@ -11,13 +11,13 @@ import ray
 from haloforge.config.observe import ObserveSettings
 from haloforge.console.progress import Report
 from haloforge.errors import InfraError, InputError, ResourceError
-from haloforge.legacy.training import train
 from haloforge.observe.observer import Observer
 from haloforge.train.metrics import PLOTTED_METRICS
 from haloforge.train.settings import LoraSettings, TrainSettings
 from tests.support.paths import FIXTURES
 from tests.support.processes import family, free_port, living, names, wait_until
 from tests.support.trained import ROUNDING, assert_same, losses, wait_for_free_cpus, weights
+from tests.support.training import train
 
 pytestmark = pytest.mark.ray
 ROWS = [

@@ -4,12 +4,12 @@ Trainer on the same batches."""
 import pytest
 import torch
 
-from haloforge.legacy.training import train
 from haloforge.train.examples import encode_rows
 from haloforge.train.plan import StepPlan, learning_rate
 from haloforge.train.settings import LoraSettings, TrainSettings
 from tests.support.builders.families import make_family
 from tests.support.trained import ROUNDING, assert_same, losses, weights
+from tests.support.training import train
 
 pytestmark = [pytest.mark.ray, pytest.mark.usefixtures("shared_ray")]
 # Answers of very different lengths: a mean of means would be far off.

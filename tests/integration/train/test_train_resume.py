@@ -13,13 +13,13 @@ import pytest
 import ray
 from ray.cluster_utils import Cluster
 
-from haloforge.legacy.training import train
 from haloforge.train.checkpoint import Checkpoints
 from haloforge.train.objectives import Raft
 from haloforge.train.settings import LoraSettings, TrainSettings
 from tests.support.processes import family, living, names, wait_until
 from tests.support.runs import jsonl
 from tests.support.trained import ROUNDING, assert_same, losses, wait_for_free_cpus, weights
+from tests.support.training import train
 
 pytestmark = pytest.mark.ray
 ROWS = [
@@ -196,7 +196,7 @@ def test_validation_stops_early_and_the_best_weights_are_kept(local_ray, tiny_mo
     from peft import PeftModel
     from transformers import AutoModelForCausalLM, AutoTokenizer
 
-    from haloforge.tasks.chat import encode_example
+    from haloforge.tasks.encoding import encode_example
 
     model = AutoModelForCausalLM.from_pretrained(tiny_model, dtype=torch.float32)
     model = PeftModel.from_pretrained(model, result.path)

@@ -6,7 +6,7 @@ import shutil
 import pytest
 
 from haloforge.model.policy import resolve_policy
-from haloforge.tasks.chat import CHATML_TEMPLATE
+from haloforge.model.tokenizer import CHATML_TEMPLATE
 from tests.support.runs import jsonl
 
 pytestmark = pytest.mark.ray

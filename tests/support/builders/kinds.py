@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-from haloforge.tasks.chat import CHATML_TEMPLATE
+from haloforge.model.tokenizer import CHATML_TEMPLATE
 from tests.support.builders.tiny import make_chain_model, make_trainable
 
 AFTERTHOUGHT = "Or:\n```python\nraise SystemExit(1)\n```\n"

@@ -1,6 +1,6 @@
 """Models that are made in a moment, offline: a random one, and one whose output is known."""
 
-from haloforge.tasks.chat import CHATML_TEMPLATE
+from haloforge.model.tokenizer import CHATML_TEMPLATE
 
 SPECIAL_TOKENS = ["<|endoftext|>", "<|im_start|>", "<|im_end|>"]
 VOCABULARY_TEXT = [

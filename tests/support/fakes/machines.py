@@ -10,7 +10,7 @@ from haloforge.rollout.engine import EngineSpec
 from haloforge.rollout.policy_swap import prefers_lora
 from haloforge.rollout.pool import actor_options
 from haloforge.rollout.settings import RolloutSettings
-from haloforge.rollout.vllm_engine import engine_arguments
+from haloforge.rollout.vllm_arguments import engine_arguments
 from haloforge.system.placement import Cluster, place
 from haloforge.train.settings import TrainSettings
 from haloforge.train.trainer import _scaling

@@ -13,7 +13,8 @@ import ray
 from ray._raylet import AuthenticationTokenLoader, GcsClient
 
 from haloforge.config import load_settings
-from haloforge.runtime.session import Session, ray_logs
+from haloforge.runtime.connection import ray_logs
+from haloforge.runtime.session import Session
 
 SETTINGS = {"ray.num_cpus": 1, "ray.object_store_mb": 100}
 

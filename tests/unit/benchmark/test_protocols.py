@@ -15,9 +15,9 @@ from haloforge.cli.render.tables import results_table
 from haloforge.config import load_settings
 from haloforge.config.generate import GenerateSettings
 from haloforge.errors import InputError
-from haloforge.raft.held_out import eval_settings
 from haloforge.tasks.benchmark_problems import (
     departures,
+    eval_settings,
     official_suite,
     problems_to_measure,
     with_long_context,

@@ -12,7 +12,7 @@ from click.testing import CliRunner
 
 from haloforge.benchmark import measure
 from haloforge.benchmark.measure import benchmark, benchmark_all, output_folders
-from haloforge.benchmark.results import Environment, Hardware, Result, read_result
+from haloforge.benchmark.results import Environment, Result, read_result
 from haloforge.cli.benchmark import benchmark_group
 from haloforge.config import load_settings
 from haloforge.errors import InputError
@@ -20,6 +20,7 @@ from haloforge.model.bases import Base
 from haloforge.model.policy import Policy
 from haloforge.runtime.session import Session
 from haloforge.stages.preflight import check_benchmark
+from haloforge.store.machine import Hardware
 from haloforge.store.repairs import attempt_folder, write_repairs
 from haloforge.store.shards import ShardWriter
 from tests.support.builders.results import POLICY, judged, passing

@@ -14,9 +14,9 @@ from haloforge.cli.stages import command_line, parse_command_line
 from haloforge.config import load_settings
 from haloforge.data.validate.results import Rules
 from haloforge.files.formats import format_of
+from haloforge.languages import LANGUAGES
 from haloforge.model.bases import default_base
 from haloforge.schema import Outcome
-from haloforge.tasks.problems import LANGUAGES
 from haloforge.tasks.suites import SUITES
 from haloforge.train.objectives import OBJECTIVES
 from haloforge.verify.toolchains import toolchain_names

@@ -5,7 +5,8 @@ import re
 
 from haloforge.cli.render.runs import cycles_table, raft_table, training_table
 from haloforge.cli.render.tables import columns
-from haloforge.model.adapter import INFO_FILE, AdapterInfo
+from haloforge.model.adapter import AdapterInfo
+from haloforge.store.layout import INFO_FILE
 
 MEASURES = {"pass@1": {"mean": 0.0875, "low": 0.046, "high": 0.138, "problems": 40}}
 TRAINED = {"rows": 1200, "dropped_rows": 0, "steps": 450, "loss_first": 0.9, "loss_last": 0.4}

@@ -11,7 +11,7 @@ import pytest
 
 from haloforge.data.adapters import LeftOut
 from haloforge.errors import InputError
-from haloforge.tasks.sft import conversation
+from haloforge.tasks.demonstrations import conversation
 from haloforge.tasks.tested_names import with_names_shown
 from tests.support.builders import set_rows as rows
 from tests.support.builders.adapted import adapted, problem, reason

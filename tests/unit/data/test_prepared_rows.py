@@ -10,7 +10,8 @@ from haloforge.data.prompts import problem_fields_of_row
 from haloforge.data.sidecar import read_sidecar, write_sidecar
 from haloforge.data.sources import Source
 from haloforge.errors import InputError
-from haloforge.tasks.problems import parse_problem, read_problems, starter_problems
+from haloforge.tasks.parsing import parse_problem
+from haloforge.tasks.problems import read_problems, starter_problems
 from tests.support.builders.prepared import OWN, TURNS, of_entry, starter, told, written
 
 TESTS = [{"stdin": "", "stdout": "1\n"}]

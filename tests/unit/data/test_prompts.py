@@ -6,7 +6,8 @@ import pytest
 from haloforge.data.prompts import first_of_each, problem_fields_of_row
 from haloforge.errors import InputError
 from haloforge.tasks.keys import digest64
-from haloforge.tasks.problems import fixed_subset, parse_problem
+from haloforge.tasks.parsing import parse_problem
+from haloforge.tasks.problems import fixed_subset
 
 USER = {"role": "user", "content": "Print 1."}
 ANSWER = {"role": "assistant", "content": "print(1)"}

@@ -13,7 +13,7 @@ from haloforge.data.sidecar import lineage, write_sidecar
 from haloforge.data.split import KEYS, allot, into_parts, parse_parts, row_keys
 from haloforge.errors import InputError
 from haloforge.tasks.keys import components, digest64, prompt_digest
-from haloforge.tasks.problems import parse_problem
+from haloforge.tasks.parsing import parse_problem
 
 SHARES = [0.6, 0.3, 0.1]
 Row = tuple[int, int, int, int]  # prompt, problem_id, group, difficulty

@@ -15,7 +15,7 @@ from haloforge.data.validate.stage import FACTS
 from haloforge.runtime.sampling import judging
 from haloforge.runtime.sampling.judging import ProcessDiedError
 from haloforge.schema import Problem
-from haloforge.tasks.problems import parse_problem
+from haloforge.tasks.parsing import parse_problem
 from haloforge.tasks.tested_names import asserts_of, names_called
 from tests.support.fakes.session import FakeSession
 

@@ -58,7 +58,7 @@ def test_a_driver_that_cannot_be_asked(tmp_path):
     assert "version='535.129.03'" in told and "version mismatch" in told
     found = gpu.find_gpus(Driver("535.129.03", problem="version mismatch"))
     assert (found.status, found.advice) == (Status.WARNING, "sudo reboot")
-    found = gpu.check_gpu(driver=loaded)  # this machine has no such library
+    found = gpu.find_gpus(ask_driver(loaded))  # this machine has no such library
     assert found.status is Status.WARNING and found.advice and "--gpus all" in found.advice
     assert ask_driver(tmp_path / "none") is None
 

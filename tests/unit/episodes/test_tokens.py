@@ -9,8 +9,9 @@ from haloforge.data.plan import _purpose_of
 from haloforge.data.sources import find_source
 from haloforge.episodes.tokens import Frame, Template, Trajectory
 from haloforge.model.policy import resolve_policy
-from haloforge.tasks.chat import encode_example, render
+from haloforge.tasks.chat import render
 from haloforge.tasks.demonstrations import conversation
+from haloforge.tasks.encoding import encode_example
 from haloforge.tasks.sft import read_sft
 from haloforge.train.record import Encoding, SampledRow
 from tests.support.runs import jsonl

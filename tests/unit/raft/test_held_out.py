@@ -6,7 +6,7 @@ import pytest
 
 from haloforge.benchmark.scoring import score
 from haloforge.config import load_settings
-from haloforge.raft.held_out import eval_settings
+from haloforge.tasks.benchmark_problems import eval_settings
 from tests.support.builders.results import POLICY, judged, passing, problems
 from tests.support.fakes.raft_stand_in import watched
 

@@ -2,11 +2,11 @@
 
 import json
 
-from haloforge.model.adapter import INFO_FILE, AdapterInfo
-from haloforge.raft.held_out import Score
-from haloforge.raft.statistics import write_statistics
+from haloforge.model.adapter import AdapterInfo
+from haloforge.raft.scores import CycleScore
+from haloforge.raft.statistics import Statistics
 from haloforge.store.clock import StageTimer
-from haloforge.store.layout import SECONDS, STATISTICS
+from haloforge.store.layout import INFO_FILE, SECONDS, STATISTICS
 from tests.support.builders.results import passing
 
 TRAINED = {"rows": 6, "dropped_rows": 1, "steps": 3, "loss_first": 0.9, "loss_last": 0.4}
@@ -32,7 +32,7 @@ def test_a_cycle_s_record(tmp_path):
     adapter(tmp_path, 1, selection=selection, learning_rate=1e-4, plan={}, warnings=["few"])
     StageTimer(tmp_path / "cycle_1" / SECONDS).note("saved_to_first_token", 4.0)
     (tmp_path / "cycle_1" / "engine_restarts.json").write_text("3")
-    write_statistics(tmp_path, 1, [Score(0, passing([1], 2)), Score(1, passing([2, 1], 2))])
+    Statistics(tmp_path).add(1, [CycleScore(0, passing([1], 2)), CycleScore(1, passing([2, 1], 2))])
     (found,) = json.loads((tmp_path / STATISTICS).read_text())
     assert (found["cycle"], found["policy"], found["adapter"]) == (1, "before", "cycle_1_final")
     assert (found["generated_tokens"], found["tokens_per_second"]) == (450, 90.0)
@@ -49,7 +49,7 @@ def test_a_cycle_s_record(tmp_path):
 def test_a_cycle_of_a_run_from_before(tmp_path):
     """It has no record of health, rate or plan; the run can go on."""
     adapter(tmp_path, 1, selection=SELECTION)
-    write_statistics(tmp_path, 1, [])
+    Statistics(tmp_path).add(1, [])
     (found,) = json.loads((tmp_path / STATISTICS).read_text())
     assert found["selection"] == SELECTION
     assert found["generated_tokens"] is None and found["held_out"] is None

@@ -85,16 +85,15 @@ def test_verdicts_with_and_without_a_hash_lead_to_the_same_selection(tmp_path, m
         for n in range(100)
     ]
     alone = selected(tmp_path / "alone", rows)
-    problems, without_hash = [problem(name) for name in "abcd"], raft_runs.stored
+    reader = scan.AnswerReader([problem(name) for name in "abcd"], VerifySettings())
+    without_hash = raft_runs.stored
 
     def with_hash(row, cycle):
         sample, verdict = without_hash(row, cycle)
-        [answer] = scan.programs_in(problems, VerifySettings(), [sample], [verdict["outcome"]])
-        known = (
-            {"program_hash": f"{answer.program_hash:016x}", "trivial": answer.trivial}
-            if answer
-            else {}
-        )
+        if verdict["outcome"] in scan.UNSCORED:
+            return sample, verdict
+        answer = reader.read(sample, verdict["outcome"], "abcd".index(sample["problem_id"]))
+        known = {"program_hash": f"{answer.program_hash:016x}", "trivial": answer.trivial}
         return sample, verdict | known
 
     monkeypatch.setattr(raft_runs, "stored", with_hash)

@@ -22,8 +22,9 @@ from haloforge.runtime.sampling.engine_source import generate_and_judge
 from haloforge.runtime.sampling.judging import DatasetVerifiers
 from haloforge.runtime.sampling.source import SamplingJob
 from haloforge.schema import SAMPLE_SCHEMA, sample_blocks
-from haloforge.schema.sample_blocks import judged_block, judged_in, sample_block, samples_of
+from haloforge.schema.sample_blocks import judged_block, sample_block, samples_of
 from haloforge.store.shards import committed_keys
+from tests.support.blocks import judged_in
 from tests.support.builders.raft_runs import Row, problem, stored, tables
 from tests.support.fakes.session import FakeSession
 from tests.support.fakes.sleeping_engine import pool_of

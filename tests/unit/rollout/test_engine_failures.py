@@ -1,6 +1,6 @@
 """Why vLLM did not start, from the log of its processes."""
 
-from haloforge.rollout.vllm_engine import cause_in
+from haloforge.rollout.vllm_failures import cause_in
 
 CORE = "(EngineCore pid=27505) ERROR 12-20 16:07:07 [core.py:1374] "
 WORKER = "(Worker_TP1 pid=27567) ERROR 12-20 16:07:01 [multiproc_executor.py:941] "

@@ -15,7 +15,8 @@ from haloforge.errors import InputError
 from haloforge.model.bases import resolve_base
 from haloforge.rollout.engine import EngineSpec
 from haloforge.rollout.settings import RolloutSettings
-from haloforge.rollout.vllm_engine import engine_arguments, prepare_process
+from haloforge.rollout.vllm_arguments import engine_arguments
+from haloforge.rollout.vllm_engine import prepare_process
 from tests.support.fakes.machines import MACHINES, options
 from tests.support.paths import FIXTURES
 

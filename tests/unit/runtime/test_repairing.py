@@ -6,10 +6,10 @@ import pytest
 
 from haloforge.config import load_settings
 from haloforge.errors import InfraError
-from haloforge.legacy.sampling import sample_and_judge
 from haloforge.rollout.settings import sampling_of
 from haloforge.runtime import prompts
 from haloforge.runtime.sampling import committing, ray_data_pass, repairs
+from haloforge.runtime.sampling.engine_source import generate_and_judge
 from haloforge.runtime.sampling.judging import DatasetVerifiers
 from haloforge.runtime.sampling.source import SamplingJob
 from haloforge.schema import Outcome
@@ -63,9 +63,9 @@ class Machine:
         """Samples the first answers and the later ones, or resumes that."""
         options = 3, sampling_of(self.session.settings.rollout), "run", 1, self.folder, "cycle 1"
         with self.session.report.open():
-            sample_and_judge(self.session, POLICY, PROBLEMS, *options)  # as released
-            draw = SamplingJob(POLICY, PROBLEMS, *options)
-            repairs.repair_and_judge(self.session, draw, attempts)
+            job = SamplingJob(POLICY, PROBLEMS, *options)
+            generate_and_judge(self.session, job)
+            repairs.repair_and_judge(self.session, job, attempts)
 
     def judged(self, sampled, *others, **named):
         numbers, requests = sampled

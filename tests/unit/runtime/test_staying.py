@@ -12,7 +12,7 @@ from haloforge.model.policy import resolve_policy
 from haloforge.plan.nodes import placement_for
 from haloforge.raft.stage_settings import raft_sampling, raft_training
 from haloforge.rollout.engine import EngineSpec
-from haloforge.rollout.vllm_engine import engine_arguments
+from haloforge.rollout.vllm_arguments import engine_arguments
 from haloforge.runtime.nodes import fleet_on
 from haloforge.runtime.session import Session
 from haloforge.store.cache import cache_folder

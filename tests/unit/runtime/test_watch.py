@@ -7,7 +7,7 @@ from unittest.mock import MagicMock
 import pytest
 
 from haloforge.runtime.sampling import judging, node_watch
-from haloforge.runtime.sampling.judging import ProcessDiedError, judged_tables
+from haloforge.runtime.sampling.judging import ProcessDiedError
 
 
 class Execution(threading.Thread):
@@ -33,7 +33,7 @@ class Execution(threading.Thread):
 
 @pytest.fixture
 def judged(monkeypatch):
-    """What `judged_tables` brings while CPUs go as these do, and nothing comes for so long."""
+    """What the verifiers bring while CPUs go as these do, and nothing comes for so long."""
     monkeypatch.setattr("haloforge.system.ray_internals.StreamingExecutor", Execution)
     monkeypatch.setattr(node_watch, "PATIENCE_S", 0.2)
     monkeypatch.setattr(node_watch, "_CHECK_S", 0.05)
@@ -44,7 +44,7 @@ def judged(monkeypatch):
         monkeypatch.setattr(judging, "verify_stage", lambda *_: Execution())
         monkeypatch.setattr(judging, "tables_in", lambda run, _: run.rows(seconds, error))
         nothing = None
-        return judged_tables(nothing, nothing, MagicMock(), nothing, "toy")
+        return judging.DatasetVerifiers(nothing, nothing).judge(MagicMock(), nothing, "toy")
 
     return run
 

@@ -8,9 +8,10 @@ from click.testing import CliRunner
 from haloforge.cli.main import cli
 from haloforge.config import load_settings
 from haloforge.errors import InputError
-from haloforge.model.adapter import INFO_FILE, AdapterInfo
+from haloforge.model.adapter import AdapterInfo
 from haloforge.stages.pipeline_data import with_pipeline_data
 from haloforge.stages.preflight import check_pipeline, check_raft
+from haloforge.store.layout import INFO_FILE
 
 SUM, PRODUCT = "Print the sum of two numbers.", "Print their product."
 

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from haloforge.errors import InfraError, InputError
-from haloforge.model.adapter import INFO_FILE
 from haloforge.store import bucket, remote
+from haloforge.store.layout import INFO_FILE
 from haloforge.store.outputs import archive
 from haloforge.store.remote import (
     PARTIAL,

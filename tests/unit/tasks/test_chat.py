@@ -4,17 +4,16 @@ from itertools import groupby
 
 import pytest
 
+from haloforge.model.tokenizer import CHATML_TEMPLATE, ensure_template
 from haloforge.tasks.chat import (
-    CHATML_TEMPLATE,
     begun_answer,
-    encode_example,
     end_of_turn_ids,
-    ensure_template,
     parse_chatml,
     render_prompt,
     whole_line,
 )
-from haloforge.train.examples import encode_sample
+from haloforge.tasks.encoding import encode_example
+from haloforge.train.record import record_of
 
 # As SmolLM2's: a default system prompt where the conversation has none.
 DEFAULT_SYSTEM_TEMPLATE = (
@@ -243,9 +242,9 @@ def test_an_answer_of_weight_0_is_read_and_not_learnt(tokenizer):
 
 def test_an_answer_without_a_token_teaches_nothing(tokenizer):
     row = {"prefix": "def twice(n):\n", "token_ids": [], "logprobs": []}
-    assert encode_sample(tokenizer, row, 100, []) is None
+    assert record_of(tokenizer, row, 100) is None
     row |= {"token_ids": [5], "logprobs": [-1]}
-    assert sum(encode_sample(tokenizer, row, 100, [True]).trained) == 1
+    assert sum(record_of(tokenizer, row, 100).mask) == 1
 
 
 def test_of_a_repair_the_last_answer_alone_is_trained_on(tokenizer):

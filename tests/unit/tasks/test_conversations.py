@@ -16,7 +16,7 @@ from haloforge.schema import digest_of
 from haloforge.stages.sft import inputs_of
 from haloforge.tasks.conversations import turns_of
 from haloforge.tasks.forms.problem import problem_with_tested_names
-from haloforge.tasks.problems import parse_problem
+from haloforge.tasks.parsing import parse_problem
 from haloforge.tasks.sft import read_sft
 from tests.support.builders.prepared import OWN, written
 

@@ -28,7 +28,8 @@ from haloforge.stages.sft import inputs_of
 from haloforge.tasks.columns import refuse_misspelt
 from haloforge.tasks.keys import question_digest
 from haloforge.tasks.language_request import mentions_language
-from haloforge.tasks.problems import choose_problems, parse_problem, prompts_digest, read_problems
+from haloforge.tasks.parsing import parse_problem
+from haloforge.tasks.problems import choose_problems, prompts_digest, read_problems
 from haloforge.tasks.sft import read_sft
 from tests.support.fakes.session import FakeSession
 from tests.support.runs import jsonl

@@ -58,7 +58,7 @@ def test_no_feedback_holds_a_hidden_test(judge):
     for fault in CALLED:
         asked, verdict = verdict_on(judge, fault)
         said += verdict["diagnostics"]
-        assert SECRET not in feedback(asked, verdict, own=False, most=8000), fault
+        assert SECRET not in feedback(asked, verdict, is_custom=False, max_chars=8000), fault
     assert SECRET in said, "the verdicts themselves hold it"
 
 
@@ -66,10 +66,10 @@ def test_no_feedback_holds_a_hidden_test(judge):
 def test_a_compiler_is_quoted_where_it_saw_the_answer_alone():
     for judge in TESTED:
         asked, verdict = verdict_on(judge, "open")
-        told = feedback(asked, verdict, own=False, most=8000)
+        told = feedback(asked, verdict, is_custom=False, max_chars=8000)
         assert told.startswith("Your program does not compile.")
         assert ("```" in told) == (judge != "program"), told
-        assert "```" not in feedback(asked, verdict, own=True, most=8000)
+        assert "```" not in feedback(asked, verdict, is_custom=True, max_chars=8000)
 
 
 @pytest.mark.compiler
@@ -84,17 +84,21 @@ def test_a_compiler_quotes_the_line_that_it_is_about():
 def test_the_first_failing_test_is_shown_if_it_is_public():
     fields = {"judge": "stdio", **TESTED["stdio"]}
     asked = Problem(problem_id="p", prompt="?", **fields)
-    told = feedback(asked, verify_as(fields, "print(input() + '?')"), own=False, most=8000)
+    told = feedback(
+        asked, verify_as(fields, "print(input() + '?')"), is_custom=False, max_chars=8000
+    )
     assert told == (
         "Your program gives a wrong answer in a test.\n\n"
         "For this input\n\n```\n1\n```\n\na right output is\n\n```\n1!\n```\n\n"
         "but your program printed '1?\\n'\n\n"
         "Correct it, and answer with the whole program."
     )
-    told = feedback(*verdict_on("stdio", "wrong"), own=False, most=8000)
+    told = feedback(*verdict_on("stdio", "wrong"), is_custom=False, max_chars=8000)
     assert told.startswith("Your program gives a wrong answer in a test.\n\nCorrect it")
     all_public = asked.model_copy(update={"num_public_tests": 2})
-    again = feedback(all_public, verify_as(fields, "print(input() + '?')"), own=False, most=8000)
+    again = feedback(
+        all_public, verify_as(fields, "print(input() + '?')"), is_custom=False, max_chars=8000
+    )
     assert again == told, "it could print what it was told"
 
 

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from haloforge.data.mapping import mapped_entry
 from haloforge.data.validate.rows import key_of
 from haloforge.errors import InputError
-from haloforge.tasks.chat import CHATML_TEMPLATE
+from haloforge.model.tokenizer import CHATML_TEMPLATE
 from haloforge.tasks.conversations import unread_columns
 from haloforge.tasks.demonstrations import NoAnswerError, conversation
 from haloforge.tasks.encoding import encode_example

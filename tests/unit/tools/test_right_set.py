@@ -15,9 +15,10 @@ import pyarrow.parquet as pq
 import pytest
 
 from haloforge.config import load_settings
-from haloforge.model.adapter import INFO_FILE, AdapterInfo
+from haloforge.model.adapter import AdapterInfo
 from haloforge.raft.select import select
 from haloforge.schema import Repair, digest, sample_id
+from haloforge.store.layout import INFO_FILE
 from haloforge.store.repairs import attempt_folder, write_repairs
 from haloforge.store.shards import ShardWriter, read_judged
 from haloforge.tasks.problems import read_problems

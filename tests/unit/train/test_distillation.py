@@ -7,11 +7,11 @@ import pytest
 import torch
 from transformers import AutoConfig, AutoModelForCausalLM
 
-from haloforge.legacy.training import objective_sum
 from haloforge.model.bases import Base
 from haloforge.model.policy import Policy
 from haloforge.train import distillation, output_layer, resident_policy
 from haloforge.train.examples import encode_rows
+from haloforge.train.loss import LossContext, micro_batch_loss
 from haloforge.train.objectives import Distill
 from haloforge.train.plan import StepPlan
 from haloforge.train.prefixes import PrefixTree, as_trees
@@ -52,7 +52,8 @@ def ours(student, teacher, examples, objective, trees=False):
         batches = as_trees(examples, batches, SETTINGS, student.config)
     assert all(isinstance(each, PrefixTree) == trees for each in chain(*batches[0]))
     sums = (
-        objective_sum(student, examples, b, objective, None, 1, None, teacher) for b in batches[0]
+        micro_batch_loss(student, examples, b, LossContext(objective, None, 1, None, teacher))
+        for b in batches[0]
     )
     return sum(sums) / examples.trained_tokens(range(len(examples)))
 

@@ -15,13 +15,12 @@ from torch.nn.functional import cross_entropy
 from haloforge.config import load_settings
 from haloforge.config.raft import RaftSettings
 from haloforge.errors import InfraError, InputError
-from haloforge.legacy.training import objective_sum
 from haloforge.raft.select import select
 from haloforge.raft.stage_settings import raft_objective, raft_sampling
 from haloforge.train.batching import Batcher
 from haloforge.train.examples import encode_rows
 from haloforge.train.kl import KlPenalty
-from haloforge.train.loss import IGNORED, pack, token_logprobs
+from haloforge.train.loss import IGNORED, LossContext, micro_batch_loss, pack, token_logprobs
 from haloforge.train.model import turn_off_dropout
 from haloforge.train.objectives import OBJECTIVES, BatchSize, find_objective
 from haloforge.train.record import SampledRow
@@ -131,7 +130,10 @@ def test_loss_and_gradients_are_those_of_trl(name, model, one_worker):
     num_trained = int(samples.num_trained.sum())
     parts = [[SEQUENCES[0]], SEQUENCES[1:], []]  # micro-batches, the last an idle worker's
     given = objective, reference, num_trained / 4
-    ours = sum(objective_sum(model, samples, part, *given) for part in parts) / num_trained
+    ours = (
+        sum(micro_batch_loss(model, samples, part, LossContext(*given)) for part in parts)
+        / num_trained
+    )
     ours.backward()
     gradients = {name: weight.grad for name, weight in model.named_parameters()}
     model.zero_grad()
@@ -178,7 +180,9 @@ def test_recipes_equal_trl_far_from_the_old_policy(name, given, config, beta, mo
     kl = KlPenalty(beta, samples, [(range(4), torch.cat(start))], cpu) if beta else None
     tokens = int(samples.num_trained.sum())
     ours = sum(
-        objective_sum(model, samples, part, objective, reference, tokens / 4, clipped, kl=kl)
+        micro_batch_loss(
+            model, samples, part, LossContext(objective, reference, tokens / 4, clipped, kl=kl)
+        )
         for part in (SEQUENCES[:1], SEQUENCES[1:])
     )
     pad = torch.nn.utils.rnn.pad_sequence
@@ -217,7 +221,9 @@ def test_groups_with_equal_rewards_count_as_in_trl(name, config, truncated, mode
     chosen = select(tmp_path, 1, [*map(problem, "abc")], settings, VerifySettings(), 0, objective)
     objective.skipped = BatchSize(chosen.skipped_rows, chosen.skipped_tokens)
     size = objective.divisor(BatchSize(chosen.kept, int(samples.num_trained.sum())), num_steps=1)
-    ours = objective_sum(model, samples, SEQUENCES, objective, None, size.tokens / size.rows)
+    ours = micro_batch_loss(
+        model, samples, SEQUENCES, LossContext(objective, None, size.tokens / size.rows)
+    )
 
     lengths = torch.tensor([row.tokens * (truncated or row.finish != "length") for row in rows])
     others = [-torch.ones(row.tokens) for row in rows[4:]]
@@ -242,7 +248,8 @@ def test_engines_that_nearly_agree_spare_the_trainer_s_own_pass(model, one_worke
         objective = OBJECTIVES["grpo"](TEMPERATURE, MAX_TOKENS)
         both = reference, OldLogprobsFromEngines(samples, device, reference.ratio)
         theirs, ours = (
-            objective_sum(model, samples, SEQUENCES, objective, each, 15.25) for each in both
+            micro_batch_loss(model, samples, SEQUENCES, LossContext(objective, each, 15.25))
+            for each in both
         )
     assert ours.item() == pytest.approx(theirs.item(), abs=1e-3)
     assert objective.by_token and not OBJECTIVES["rloo"]().by_token
@@ -255,7 +262,7 @@ def test_raft_has_the_gradients_of_cross_entropy_to_the_bit(as_sampled, temperat
     flags = {"raft.temperature_in_loss": as_sampled, "rollout.temperature": TEMPERATURE}
     settings = load_settings(None, flags)
     objective = raft_objective(settings.raft, raft_sampling(settings))
-    ours = objective_sum(model, samples, SEQUENCES, objective, None, 15.25)
+    ours = micro_batch_loss(model, samples, SEQUENCES, LossContext(objective, None, 15.25))
     (ours * 0.1).backward()
     gradients = {name: weight.grad for name, weight in model.named_parameters()}
     model.zero_grad()
@@ -313,7 +320,9 @@ def gradient_scale(model, name, drift=0.0, moved=0.0):
     samples.engines[1][0] -= moved + drift
     reference = StoredOldLogprobs(samples, [([1], read)], torch.device("cpu"), older=True)
     model.zero_grad()
-    objective_sum(model, samples, [[1]], OBJECTIVES[name](), reference, 17).backward()
+    micro_batch_loss(
+        model, samples, [[1]], LossContext(OBJECTIVES[name](), reference, 17)
+    ).backward()
     return float(model.lm_head.weight.grad.norm())
 
 
@@ -391,7 +400,9 @@ def test_one_step_needs_no_pass_of_its_own_for_the_reference(name, model, one_wo
     for reference in references:
         model.zero_grad()
         for part in ([SEQUENCES[0]], SEQUENCES[1:]):
-            objective_sum(model, samples, part, objective, reference, 15.0).backward()
+            micro_batch_loss(
+                model, samples, part, LossContext(objective, reference, 15.0)
+            ).backward()
         gradients.append(torch.cat([weight.grad.flatten() for weight in model.parameters()]))
     assert (gradients[0] - gradients[1]).norm() < 1e-4 * gradients[0].norm()
     assert references[1].compare() == pytest.approx(references[0].ratio, abs=1e-3)
@@ -411,7 +422,7 @@ def test_tokens_count_as_clipped_if_they_have_no_gradient(model, one_worker):
         OBJECTIVES["grpo"](TEMPERATURE),
         OldLogprobsFromEngines(samples, torch.device("cpu"), {}),
     )
-    objective_sum(model, samples, SEQUENCES, objective, drawn, 15.0, clipped)
+    micro_batch_loss(model, samples, SEQUENCES, LossContext(objective, drawn, 15.0, clipped))
     assert clipped == samples.num_trained[[0, 3]].sum()
 
 

@@ -8,9 +8,9 @@ import torch
 import transformers
 
 from haloforge.errors import InputError
-from haloforge.legacy.training import objective_sum
 from haloforge.train import output_layer
 from haloforge.train.examples import encode_rows
+from haloforge.train.loss import LossContext, micro_batch_loss
 from haloforge.train.model import _with_adapter
 from haloforge.train.objectives import OBJECTIVES
 from haloforge.train.output_layer import MicroBatch, score_targets
@@ -82,7 +82,11 @@ def test_each_objective_has_the_same_loss_in_chunks(name, layout, tiny_model, mo
     for tokens in (2, 1000):
         monkeypatch.setattr(output_layer, "CHUNK_LOGITS", tokens * VOCABULARY)
         batch = [layout([0, 1, 2]), layout([3])]
-        losses.append(objective_sum(model, examples, batch, objective, reference, 3, None, teacher))
+        losses.append(
+            micro_batch_loss(
+                model, examples, batch, LossContext(objective, reference, 3, None, teacher)
+            )
+        )
     assert_same_with_gradients(model, *losses)
 
 

@@ -7,8 +7,9 @@ import textwrap
 
 import pytest
 
+from haloforge.verify.splicing.finding import function_in
 from haloforge.verify.splicing.functions import decoded, functions_in, module_of
-from haloforge.verify.splicing.splice import NoFunctionError, function_in, with_function
+from haloforge.verify.splicing.splice import NoFunctionError, with_function
 
 FILE = '''\
 import functools

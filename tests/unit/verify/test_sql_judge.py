@@ -9,13 +9,13 @@ import pytest
 from haloforge.benchmark.scoring import describe_protocol
 from haloforge.config import load_settings
 from haloforge.errors import InputError
+from haloforge.languages.sql_clauses import is_ordered
 from haloforge.stages.rescore import plan
 from haloforge.tasks.benchmark_problems import problems_to_measure
 from haloforge.tasks.problems import prompts_digest, read_problems
 from haloforge.tasks.samples import read_samples
 from haloforge.tasks.sft import read_sft
 from haloforge.verify.sql.databases import schema_of
-from haloforge.verify.sql.judge import is_ordered
 from tests.support.judging import verify_completion
 from tests.support.projects import judged
 

@@ -8,10 +8,14 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from haloforge.errors import CONSTANT_RESULT
+from haloforge.schema import Limits
 from haloforge.verify.extraction.extract import extract
-from haloforge.verify.sql.running import Source
+from haloforge.verify.limits import run_limits
+from haloforge.verify.sandbox import Sandbox
+from haloforge.verify.settings import VerifySettings
+from haloforge.verify.sql.running import Runner, Source
 from haloforge.verify.sql.tables import Ranking, rows_match_rankings
-from haloforge.verify.sql.variations import variations_of
+from haloforge.verify.sql.variations import Variations
 from tests.support.projects import judged
 
 pytestmark = pytest.mark.compiler
@@ -84,6 +88,12 @@ def test_a_database_without_rows_gets_some():
 def test_a_reference_that_can_return_nothing_is_at_fault():
     found = verdict(f"{TITLES} WHERE pages > 500", f"{TITLES} WHERE 0")
     assert (found["outcome"], found["diagnostics"]) == ("problem_error", CONSTANT_RESULT)
+
+
+def variations_of(source, reference):
+    settings = VerifySettings()
+    with closing(Sandbox.probe(settings)) as sandbox:
+        return Variations(reference, Runner(source, sandbox, run_limits(settings, Limits()))).files
 
 
 @pytest.mark.parametrize("script", [SCRIPT, SCHEMA])

@@ -26,8 +26,8 @@ from haloforge.data.mine.python import children, plugin
 from haloforge.schema import Outcome
 from haloforge.verify.judges.judgement import failure
 from haloforge.verify.project.judge import Run
-from haloforge.verify.project.pytest_main import REPORT_FD
 from haloforge.verify.project.pytest_setup import BY_POSITION, CASES
+from haloforge.verify.project.python_checks import REPORT_FD
 from haloforge.verify.project.runner import UNFINISHED
 
 Running = Callable[[Sequence[str], Mapping[str, str], str], Run]
