@@ -91,7 +91,7 @@ def test_the_number_is_printed_and_kept(tmp_path, capsys):
     assert "(2 left out)" in _title(measured.model_copy(update={"settings": told}))
 
 
-def test_problems_that_can_be_cheated_are_warned_of(tmp_path, capsys):
+def test_problems_that_can_be_cheated_are_refused(tmp_path, capsys):
     def told(judge, language, **fields):
         (tmp_path / judge).mkdir()
         path = tmp_path / judge / "own.jsonl"
@@ -101,7 +101,7 @@ def test_problems_that_can_be_cheated_are_warned_of(tmp_path, capsys):
         RunContext.open(session, POLICY, tmp_path / judge / "run", fresh=False)
         return " ".join(capsys.readouterr().err.split())
 
-    cheated = told("program", "cpp", test_code="int main() { assert(f() == 1); }")
-    assert "1 problems have judge 'program'" in cheated
+    with pytest.raises(InputError, match="the judge 'program' of 1 problem"):
+        told("program", "cpp", test_code="int main() { assert(f() == 1); }")
     asserts = "def check(f):\n    assert f() == 1"
     assert "judge 'program'" not in told("function", "python", test_code=asserts, entry_point="f")

@@ -321,5 +321,5 @@ def test_packed_tests_are_read_back_and_damaged_ones_are_refused():
 
 def test_validate_and_show_know_that_a_row_of_nemo_gym_has_tests():
     checked = check_row(json.dumps(ROWS["gym"]), "rows.jsonl, line 1", None)
-    assert checked.asked and not checked.faults
+    assert checked.is_problem and not checked.faults
     assert row_facts(ROWS["gym"], "rows.jsonl, line 1", None)["judge"] != "compile"

@@ -16,6 +16,7 @@ from haloforge.doctor.checks import checks_of
 from haloforge.doctor.finding import Status, fault, ok, run_check_safely, warning
 from haloforge.errors import ResourceError
 from haloforge.sandbox.base import INSTALL
+from haloforge.store import cgroups
 from haloforge.verify import toolchains
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
@@ -47,7 +48,7 @@ def test_memory_of_a_machine_and_of_its_cgroup(root):
     write(root / "sys/fs/cgroup/pod/memory.current", f"{3 * GB}\n")
     write(root / "sys/fs/cgroup/pod/memory.stat", f"anon 5\ninactive_file {2 * GB}\n")
     write(root / "sys/fs/cgroup/pod/box/memory.max", "max\n")
-    assert machine.memory_limit(root) == (6 * GB, GB)
+    assert cgroups.memory_limit(root) == (6 * GB, GB)
     found = machine.check_memory(root)
     assert (
         found.status is Status.WARNING and "its cgroup may use 6.0 GB and uses 1.0" in found.found
@@ -66,16 +67,16 @@ def test_memory_that_others_have_taken_is_a_warning(root):
 def test_cgroups_of_version_1(root):
     write(root / "proc/self/cgroup", "4:memory:/box\n3:cpu,cpuacct:/box\n0::/\n")
     write(root / "sys/fs/cgroup/memory/box/memory.limit_in_bytes", "9223372036854771712\n")
-    assert machine.memory_limit(root) == (None, 0)
+    assert cgroups.memory_limit(root) == (None, 0)
     # As a container sees it: only the outermost folder is there, and it is its own.
     write(root / "sys/fs/cgroup/memory/memory.limit_in_bytes", f"{3 * GB}\n")
     write(root / "sys/fs/cgroup/memory/memory.usage_in_bytes", f"{GB}\n")
-    assert machine.memory_limit(root) == (3 * GB, GB)
+    assert cgroups.memory_limit(root) == (3 * GB, GB)
     assert machine.check_memory(root).status is Status.FAULT
-    assert machine.cpu_limit(root) is None
+    assert cgroups.cpu_limit(root) is None
     write(root / "sys/fs/cgroup/cpu/box/cpu.cfs_quota_us", "150000\n")
     write(root / "sys/fs/cgroup/cpu/box/cpu.cfs_period_us", "100000\n")
-    assert machine.cpu_limit(root) == 1.5
+    assert cgroups.cpu_limit(root) == 1.5
 
 
 def test_cores_and_what_the_cpu_computes_in(root, monkeypatch):

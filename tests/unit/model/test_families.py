@@ -35,6 +35,7 @@ from haloforge.rollout.settings import RolloutSettings, Sampling
 from haloforge.rollout.transformers_engine import TransformersEngine
 from haloforge.rollout.vllm_failures import require_cpu_kernels
 from haloforge.tasks import chat
+from haloforge.tasks.encoding import encode_example
 from haloforge.train.attention import attending
 from haloforge.train.lora_targets import describe_trained_layers
 from haloforge.train.loss import supports_packed_rows
@@ -70,13 +71,13 @@ def plain(folder):
 @pytest.mark.parametrize("name", FAMILIES)
 def test_an_answer_is_trained_as_the_model_would_write_it(name, base):
     form, tokenizer = FAMILIES[name][2], load_tokenizer(base(name))
-    ids, trained = chat.encode_example(tokenizer, TALK, 999)
+    ids, trained = encode_example(tokenizer, TALK, 999)
     learned = tokenizer.decode([each for each, counts in zip(ids, trained, strict=True) if counts])
     assert learned == form.answer[0].removeprefix(form.asks) + ANSWER + form.stops[-1]
     assert (ids[0] == tokenizer.bos_token_id) == bool(form.bos)
     assert ids[-1] in chat.end_of_turn_ids(tokenizer)
     start = chat.render_prompt(tokenizer, TALK[:1], "```python\n")
-    ids, trained = chat.encode_example(tokenizer, TALK, 999, "```python\n")
+    ids, trained = encode_example(tokenizer, TALK, 999, "```python\n")
     assert ids[: trained.index(True)] == start
 
 
@@ -265,9 +266,7 @@ def test_reasoning_is_trained_in_the_template_s_own_channel():
     tokenizer.chat_template = HARMONY.template.replace(is_answer, is_answer + thoughts)
     own = f"<|channel|>analysis<|message|>Hm.<|end|>{HARMONY.answer[0]}{ANSWER}"
     for content in (f"<think>\nHm.\n</think>\n\n{ANSWER}", own):
-        ids, trained = chat.encode_example(
-            tokenizer, [TALK[0], {**TALK[1], "content": content}], 999
-        )
+        ids, trained = encode_example(tokenizer, [TALK[0], {**TALK[1], "content": content}], 999)
         assert tokenizer.decode(ids[trained.index(True) :]) == f"{own}<|return|>"
     assert marks_reasoning_with_special_tokens(tokenizer)
     assert not marks_reasoning_with_special_tokens(make_tokenizer(FAMILIES["qwen3"][2]))

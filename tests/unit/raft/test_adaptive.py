@@ -33,7 +33,7 @@ def test_more_goes_where_answers_differ_or_a_success_is_near():
         "what is left"
     )
     assert next_round(second, ANSWERS, left=24, max_per_problem=10) == Round(8, 2, TEACH)
-    for end in ({"left": 2, "most": 32}, {"left": 24, "most": 8}):
+    for end in ({"left": 2, "max_per_problem": 32}, {"left": 24, "max_per_problem": 8}):
         assert not next_round(second, ANSWERS, **end).problems
     agree = Round(0, 4, ["always", "never", "faulty"])
     assert not next_round(agree, ANSWERS, left=24, max_per_problem=32).problems

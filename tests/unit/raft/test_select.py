@@ -157,22 +157,23 @@ def test_wrong_answers_count_against_the_right_ones(tmp_path):
     rows += [Row("untested", 0, 0.5), Row("untested", 1, 0.3)]
     problems = [problem(name) for name in ("some", "all", "none", "failed")]
     problems.append(problem("untested", tests=False))
-    dropped = {"cut_off": 1, "infra_error": 1}
+    dropped = {"infra_error": 1}
+    some_std, untested_std = 0.2**0.5 + 1e-4, 0.02**0.5 + 1e-4
     for name, some, untested in (
-        ("grpo", [0.8 * 5**0.5, -0.2 * 5**0.5], [0.5**0.5, -(0.5**0.5)]),
+        ("grpo", [0.8 / some_std, -0.2 / some_std], [0.1 / untested_std, -0.1 / untested_std]),
         ("maxrl", [4, -1], []),  # the one that was cut off counts as wrong
         ("reinforce-rej", [1, -1], []),
     ):
         rules = {"problems": problems, "objective": name, "reward_threshold": 1.0}
         selection = selected(tmp_path / name, rows, **rules)
         weights = {(row["problem_id"], row["index"]): row["weight"] for row in trained(selection)}
-        expected = {("some", n): some[n > 0] for n in range(4)}
+        expected = {("some", n): some[n > 0] for n in range(5)}
         expected |= {("untested", n): weight for n, weight in enumerate(untested)}
         assert weights == pytest.approx(expected)
         assert selection.dropped == {**dropped, "no_advantage": 6 if untested else 8}
         assert selection.above_threshold == 3
     few = selected(tmp_path / "few", rows, problems=problems, objective="grpo", max_train_samples=5)
-    assert (few.rows, few.dropped["over_max_train_samples"]) == (5, 1)
+    assert (few.rows, few.dropped["over_max_train_samples"]) == (5, 2)
 
 
 def test_a_run_from_before_its_samples_had_tokens(tmp_path):

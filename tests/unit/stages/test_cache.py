@@ -57,7 +57,8 @@ def test_old_snapshots_and_mirrors_are_pruned(root):
 
 
 def test_a_use_makes_a_snapshot_recent(root):
-    use = f"from haloforge.verify.storage.snapshots import here; here({str(root / OLD)!r})"
+    use = "from haloforge.verify.storage.snapshots import local_snapshot\n"
+    use += f"local_snapshot({str(root / OLD)!r})"
     subprocess.run([sys.executable, "-c", use], check=True)
     assert root / OLD not in entries("prune") and (root / OLD).is_dir()
 

@@ -60,6 +60,9 @@ def test_a_dry_run_of_raft_shows_the_first_problem_as_the_model_is_asked(tmp_pat
     path.write_text("".join(f"{json.dumps(row)}\n" for row in rows))
     command = ["raft", "train", "--prompts", str(path), "--set", "system=Be brief.", "--dry-run"]
     text = CliRunner().invoke(cli, command).stdout
+    assert PRODUCT in text and SUM not in text, "the problem without tests is left out"
+    command += ["--set", "raft.allow_weak_tests=true"]
+    text = CliRunner().invoke(cli, command).stdout
     turns = f"-- system\nBe brief.\n-- user\n{SUM}\n-- assistant\n```python\na = int(input())\n"
     assert turns in text and "1 of 2 problems have no tests" in text
     told = json.loads(CliRunner().invoke(cli, [*command, "--json"]).stdout)
