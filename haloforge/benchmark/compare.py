@@ -1,9 +1,4 @@
-"""Compares the benchmark results of models, problem by problem.
-
-A measure is a metric such as pass@1, and an `Estimate` is its mean over the problems with a 95%
-bootstrap interval. A suite is a published benchmark such as HumanEval. Its protocol is the way in
-which it is run: `own` for haloforge's way, or `official` for that of the suite's harness.
-"""
+"""Compares the benchmark results of models, problem by problem."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

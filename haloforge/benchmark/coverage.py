@@ -1,8 +1,8 @@
 """The pass rate over all tasks of a file, including those that could not be judged.
 
 A benchmark's usual pass rate leaves such tasks out, which can flatter a model. A task is a problem.
-It is unready if it was dropped before the run because its tests did not work with the known correct
-solution, or passed without it.
+It is unready if it was dropped before the run because its tests did not work with the reference, or
+passed without it.
 """
 
 from collections.abc import Collection, Mapping

@@ -1,8 +1,7 @@
 """Exports samples in the formats of other evaluation tools.
 
 With these files, users can score a benchmark's samples again with the official tools. Each `Judged`
-row holds a `sample`, which is a stored completion, and the `verdict` on it. A suite is a published
-benchmark, such as HumanEval.
+row holds a `sample` and the `verdict` on it.
 """
 
 import json

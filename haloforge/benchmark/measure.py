@@ -2,10 +2,7 @@
 
 Start with `benchmark`. `output_folders` chooses where the results go.
 
-A policy is the measured model, and a `ServedPolicy` is one behind an OpenAI-compatible server. A
-suite is a public benchmark such as HumanEval. Its protocol is the way of prompting, sampling and
-judging: `official` follows the suite's authors, and `own` is haloforge's. A repair is a further
-attempt at a failed sample, with feedback. A problem is at fault if its own tests are broken.
+A `ServedPolicy` is behind an OpenAI-compatible server.
 """
 
 from collections.abc import Mapping, Sequence

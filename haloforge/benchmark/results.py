@@ -3,11 +3,9 @@
 docs/benchmark.md explains the measures. The JSON Schema is `results.schema.json` beside this file.
 It contains the docstrings of the classes here, which is why they describe their fields.
 
-A measure is a metric such as pass@1, and an `Estimate` is its mean over problems with a confidence
-interval. The interval comes from `resamples` bootstrap draws of whole groups of related problems. A
-trivial program compiles but does nothing, like `int main() {}`. A repair is another attempt after
-the model has seen why its completion failed. A suite is a standard benchmark such as HumanEval.
-`Row` is a frozen pydantic model that refuses unknown fields.
+The interval of an `Estimate` comes from `resamples` bootstrap draws of whole groups of related
+problems. A trivial program compiles but does nothing, like `int main() {}`. `Row` is a frozen
+pydantic model that refuses unknown fields.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence

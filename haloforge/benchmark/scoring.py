@@ -1,8 +1,6 @@
 """Computes the result of a benchmark from its judged samples.
 
-A suite is a published benchmark, such as HumanEval. Its official protocol is the way in which its
-authors prompt and judge, and "own" is haloforge's way. A repair is a later attempt at a failed
-sample. A trivial program, such as `int main(){}`, could not solve any problem.
+A trivial program, such as `int main(){}`, could not solve any problem.
 
 A verdict's `outcome` is for the code that was extracted from a completion. Its `raw_outcome` is for
 the whole completion, if that was judged too. A sample is lost if either is an infrastructure error.

@@ -1,8 +1,8 @@
 """The `halo-forge env` commands, which install and list the libraries that programs may use.
 
-An environment is a named, read-only folder of libraries. `env prepare` either builds one from
-manifests, such as a requirements.txt, or builds all that a file of SWE-bench-style tasks needs. A
-task is ready if its known solution passes its tests in its environment.
+`env prepare` either builds an environment from manifests, such as a requirements.txt, or builds all
+that a file of SWE-bench-style tasks needs. A task is ready if its known solution passes its tests
+in its environment.
 """
 
 from pathlib import Path

@@ -1,8 +1,4 @@
-"""Settings of the benchmark: its problems, its number of samples and its values of k.
-
-A suite is a published benchmark, such as HumanEval. pass@k is the chance that at least one of k
-samples passes the tests, and compile@k is the chance that at least one compiles.
-"""
+"""Settings of the benchmark: its problems, its number of samples and its values of k."""
 
 from datetime import date
 from typing import Any, Literal

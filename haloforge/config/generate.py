@@ -1,8 +1,7 @@
 """Settings of `data generate`, which has an LLM server write training data. They say how the server
 is queried, and which completions are kept.
 
-A backend is a kind of server, such as `openai` or `ollama`. An episode is a conversation in which
-the model uses tools over several turns.
+A backend is a kind of server, such as `openai` or `ollama`.
 """
 
 from typing import Any

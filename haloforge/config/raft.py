@@ -1,7 +1,7 @@
 """Settings of `raft train`: its cycles, its objective, and which samples are trained on.
 
 A cycle samples completions, judges them and trains on them. A long cycle uses all problems, and a
-short cycle only `problems_per_cycle` of them. A group is the samples of one problem in a cycle.
+short cycle only `problems_per_cycle` of them.
 
 The checks at the end read these flags of the objective:
 

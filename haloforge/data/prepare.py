@@ -5,8 +5,7 @@ and keeps about 40 bytes of digests per row in memory. The digests decide which 
 The second pass copies each line from the scratch file to its output file.
 
 A `Plan` holds the source and the user's choices. Its `purpose` is "sft" or "problems", and its
-`keep_all` (`--no-test`) holds nothing out. A group is a set of related problems. A sidecar is a
-JSON file beside an output that records its origin.
+`keep_all` (`--no-test`) holds nothing out. A group is a set of related problems.
 """
 
 import hashlib

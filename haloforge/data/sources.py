@@ -3,8 +3,7 @@ It also refuses known test data, so that nobody trains on a benchmark by mistake
 
 The catalogue is haloforge's list of known data sets. Each `Entry` gives a set's origin, the file
 pattern and the use of each split, and how to convert its rows. A copy is the same data set at a
-location that the user gives with `--from`. A sidecar is the `.meta.json` file that haloforge writes
-beside a data file, which records where its rows came from.
+location that the user gives with `--from`.
 """
 
 import re

@@ -1,8 +1,7 @@
 """Checks that Ray can start here, or that the configured cluster accepts this machine.
 
 Each `check_...` function is one check of `halo-forge doctor`. It returns `ok`, `warning` or
-`fault`, which take the check's name, what was found, and optional advice. A private Ray is an
-instance that a command starts for itself when no cluster is configured.
+`fault`, which take the check's name, what was found, and optional advice.
 """
 
 import json

@@ -1,8 +1,8 @@
 """The checks of `halo-forge doctor` for the toolchains and the sandbox.
 
-A toolchain is a compiler or interpreter for one language. Several may share a name, as `gcc` does
-for C and C++. The sandbox is tested with attempts to escape it. Each check returns a `Finding`,
-which is ok, a warning or a fault, and has a title, what was found, and optional advice.
+Several toolchains may share a name, as `gcc` does for C and C++. The sandbox is tested with
+attempts to escape it. Each check returns a `Finding`, which is ok, a warning or a fault, and has a
+title, what was found, and optional advice.
 """
 
 import os
@@ -112,8 +112,7 @@ def install(packages: str) -> str:
 def check_sandbox(settings: VerifySettings, system: str | None = None) -> Finding:
     """Finds the sandbox tier that withstands all test attacks on this machine.
 
-    A tier is a kind of isolation, such as namespaces or only Landlock. The function also checks
-    that a program in each needed language compiles and runs in that sandbox.
+    It also checks that a program in each needed language compiles and runs in that sandbox.
     """
     name = "sandbox"
     # The sandbox needs Linux. `system` overrides the name of the operating system.

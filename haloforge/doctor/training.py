@@ -5,7 +5,7 @@ It starts one process for each GPU, and takes a few DeepSpeed steps without Ray 
 with the block's `notes`. An error or a failed `require` makes that finding a fault, and ends the
 test.
 
-A row is one training example. A sequence is a list of rows that are packed into one model input.
+A sequence is a list of rows that are packed into one model input.
 """
 
 import json

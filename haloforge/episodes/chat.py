@@ -1,8 +1,7 @@
 """The interface between an episode's loop and the model that writes the replies.
 
-An episode is a conversation in which the model uses tools over several turns, and it is stored as
-one sample. The loop runs in a verifier, which is the worker that owns the sandbox. The model runs
-elsewhere, on the run's vLLM engines or on a server.
+The loop runs in a verifier, which is the worker that owns the sandbox. The model runs elsewhere, on
+the run's vLLM engines or on a server.
 """
 
 from collections.abc import Sequence

@@ -1,7 +1,6 @@
 """The interface of an environment, and the sandbox that an environment may use.
 
-An episode is a conversation in which the model acts over several turns, and its environment answers
-each reply. A `Workspace` is a folder of files in a sandbox, in which commands can be run.
+A `Workspace` is a folder of files in a sandbox, in which commands can be run.
 """
 
 from collections.abc import Mapping

@@ -1,9 +1,8 @@
 """Chooses the environment for a problem, and adds that environment's instructions to the prompt.
 
-An episode is a conversation in which the model uses tools over several turns. An environment is the
-class that provides these tools, such as a shell in a project. `custom` is the user's own class from
-`rollout.environment`, which replaces the built-in ones. The tool protocol says how the model calls
-a tool: in code blocks, or in the native format of its chat template.
+`custom` is the user's own class from `rollout.environment`, which replaces the built-in ones. The
+tool protocol says how the model calls a tool: in code blocks, or in the native format of its chat
+template.
 """
 
 from haloforge.episodes.protocols import PROTOCOLS

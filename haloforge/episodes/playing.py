@@ -1,8 +1,7 @@
 """Runs an episode in a verifier's thread, and judges it.
 
-An episode is a conversation in which a model uses tools over several turns. It becomes one sample
-with one verdict. `Episode` holds the conversation and runs the tools. A `ChatModel` writes the
-replies, using an engine or a server, and a `ChatAgent` creates one for each episode.
+`Episode` holds the conversation and runs the tools. A `ChatModel` writes the replies, using an
+engine or a server, and a `ChatAgent` creates one for each episode.
 """
 
 from collections.abc import Callable

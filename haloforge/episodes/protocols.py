@@ -3,10 +3,8 @@
 With `CodeBlocks`, the model writes commands in code blocks. With `NativeCalls`, it uses the
 tool-call format of its chat template.
 
-An episode is a conversation in which the model works on a problem over several turns. Its
-environment is an object that runs the model's commands, such as a shell. An environment's method
-returns None to end the episode. A FormatError means that a reply is malformed: the model is shown
-the message, and gets another turn.
+An environment's method returns None to end the episode. A FormatError means that a reply is
+malformed: the model is shown the message, and gets another turn.
 """
 
 import json

@@ -1,7 +1,6 @@
 """The environment for problems with the `sql` judge, in which the model runs read-only queries.
 
-An environment holds the tools of an episode, which is a conversation of several turns. The model
-either writes queries in code blocks (`prompt` and `step`), or makes native tool calls
+The model either writes queries in code blocks (`prompt` and `step`), or makes native tool calls
 (`tool_prompt` and `sql`). The prompts drop `ASK_FOR_QUERY`, the request for a single query, because
 they have their own instructions.
 """

@@ -1,8 +1,8 @@
 """Exports a policy as a GGUF file, with its model card, its licence and a Modelfile beside it.
 
-A policy is a base model, with or without a LoRA adapter, which the export merges into the weights.
-haloforge's own writer, `GgufFile`, makes the `QUANTIZATIONS` F32, F16 and Q8_0. llama.cpp's tools
-make the others from an F16 file, and convert the models that this writer does not support.
+The export merges an adapter into the weights. haloforge's own writer, `GgufFile`, makes the
+`QUANTIZATIONS` F32, F16 and Q8_0. llama.cpp's tools make the others from an F16 file, and convert
+the models that this writer does not support.
 """
 
 import re

@@ -1,8 +1,7 @@
 """Exports a policy as one merged model, and checks that the adapter's update has survived.
 
-A policy is a base model with a LoRA adapter. The update is the change that the adapter makes to the
-weights. It can be so small that rounding the merged weights to bf16 erases part of it. `MIN_KEPT`
-is the fraction that must survive.
+The update is the change that an adapter makes to the weights. It can be so small that rounding the
+merged weights to bf16 erases part of it. `MIN_KEPT` is the fraction that must survive.
 """
 
 from dataclasses import dataclass

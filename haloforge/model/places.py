@@ -2,7 +2,7 @@
 
 A node fetches its own copy once, from object storage or by the base model's name. The same path may
 hold different weights on another node, so digests are compared. A digest identifies a model's
-weights: it is a Hub revision or a hash of files. A policy is a base model with an optional adapter.
+weights: it is a Hub revision or a hash of files.
 """
 
 import shutil

@@ -1,8 +1,7 @@
 """A policy: a base model with or without an adapter, identified by a digest.
 
-A digest is a hash that identifies weights. A run's identity is the record of its inputs, which must
-be unchanged for the run to resume. A model that haloforge trained has an INFO_FILE in its folder,
-which records its base model, system prompt and lineage.
+A digest is a hash that identifies weights. A model that haloforge trained has an INFO_FILE in its
+folder, which records its base model, system prompt and lineage.
 """
 
 import json

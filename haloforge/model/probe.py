@@ -3,8 +3,8 @@
 Training stores the log-probabilities that the trainer computes on a short fixed text, called the
 probe. Any code that loads the policy computes them again, and `Probe.check` compares the two.
 
-A policy is a base model with an optional LoRA adapter, and the "update" is the change in
-log-probabilities that training has caused. The check has one of five statuses:
+The "update" is the change in log-probabilities that training has caused. The check has one of five
+statuses:
 
 - `ok`: the loaded policy reproduces the update.
 - `too_small`: the update cannot be told from rounding, which is not a failure.

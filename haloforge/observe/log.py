@@ -1,8 +1,5 @@
 """Writes a run's log as JSON Lines, with one file per stage in the run's `logs` folder.
 
-A stage is one part of a run, such as SFT or RAFT, and a cycle is one round of RAFT's sampling and
-training.
-
 Every module logs through the standard logger named `haloforge`. A line about a sample includes its
 `sample_id`, which identifies the sample in the run's Parquet files.
 """

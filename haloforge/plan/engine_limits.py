@@ -1,8 +1,7 @@
 """Computes two limits that keep a vLLM engine within its GPU memory: the number of concurrent
 sequences, and the kinds of layer that accept LoRA adapters.
 
-A `Policy` is a base model with an optional adapter. A `Shape` holds the model's dimensions, which
-are read from its config.
+A `Shape` holds the model's dimensions, which are read from its config.
 """
 
 from collections.abc import Sequence

@@ -7,7 +7,7 @@ included only if the rates come from a measured run.
 
 The stages are those of `halo-forge pipeline`: benchmarks, SFT, RAFT cycles, scores on held-out
 problems, and an optional control, which continues SFT for as long as RAFT took. A `Placement` gives
-the numbers of engines and trainers. An episode is a sample that uses tools over several turns.
+the numbers of engines and trainers.
 """
 
 from dataclasses import dataclass, replace

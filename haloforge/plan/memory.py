@@ -4,9 +4,9 @@ Weights, the KV cache, gradients and optimizer states are computed exactly, and 
 estimated. Nothing here has been checked on a real GPU, because none was available. The constants
 for the overhead of libraries are conservative guesses.
 
-An engine is a vLLM instance, and a trainer is a DeepSpeed worker. If they share a GPU and do not
-both fit, they take turns: the engine "sleeps" during training, and the trainer "rests" during
-sampling, each with its weights off the GPU. The functions take these descriptions of a run:
+If an engine and a trainer share a GPU and do not both fit, they take turns: the engine "sleeps"
+during training, and the trainer "rests" during sampling, each with its weights off the GPU. The
+functions take these descriptions of a run:
 
 - `Shape` has the model's dimensions. `parameters` counts the base model's parameters, `added` the
   LoRA adapter's, `size.trained` the trained ones, and `teacher` those of a model to distil from.

@@ -1,8 +1,7 @@
 """Formats a plan as text or as JSON values.
 
 A plan estimates, before a run starts, where its workers go and how much memory, disk space and time
-it needs. Engines generate samples, verifiers judge them, and trainers update the model. A teacher
-is the model that distillation learns from.
+it needs.
 
 In a `Plan`, `seats` has the workers of each node, `fleet` is the pool of verifiers, and `misfits`
 lists what does not fit. `Items` maps the name of each use of memory or disk to its bytes. A

@@ -1,7 +1,6 @@
 """Opens a new or resumed RAFT run: checks its inputs, computes its identity and stores it.
 
-A run's identity holds the values that determine its samples. A run can only be resumed with the
-same identity.
+A run can only be resumed with the same identity.
 
 A run repeats cycles, each of which samples completions, judges them and trains on them. Its
 optional teacher is another model, which either writes solutions for unsolved problems or is

@@ -4,8 +4,8 @@
 that is always or never solved teaches nothing, so the curriculum skips it for a while. DAPO (Yu et
 al., arXiv 2503.14476) leaves such problems out at each step.
 
-A cycle is one round of sampling, judging and training. An epoch is one pass over all problems,
-which is one cycle unless `raft.problems_per_cycle` is set. `run` is always the run's folder.
+An epoch is one pass over all problems, which is one cycle unless `raft.problems_per_cycle` is set.
+`run` is always the run's folder.
 """
 
 import hashlib

@@ -1,9 +1,7 @@
 """The training loop: sample from the policy, select, train, evaluate, and repeat.
 
 One round of the loop is a cycle. In RAFT (reward-ranked fine-tuning), a cycle trains on the
-completions with the best rewards. GRPO and the other objectives use the same loop. The policy is
-the base model with its current LoRA adapter, and the session holds the settings and the Ray
-workers.
+completions with the best rewards. GRPO and the other objectives use the same loop.
 """
 
 from pathlib import Path

@@ -1,7 +1,7 @@
 """Divides the problems among the cycles, if `raft.problems_per_cycle` is set.
 
-A cycle is one round of sampling and training. With `raft.prefix_group_size`, problems whose prompts
-share a prefix are shuffled in small groups, so that a training step computes the prefix only once.
+With `raft.prefix_group_size`, problems whose prompts share a prefix are shuffled in small groups,
+so that a training step computes the prefix only once.
 """
 
 from collections.abc import Sequence

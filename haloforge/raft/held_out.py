@@ -1,8 +1,8 @@
 """Scores RAFT's cycles on held-out problems. The scores decide the best cycle and when to stop.
 
-A cycle is one round of sampling and training, and cycle 0 stands for the starting policy. A
-`CycleScore` holds the cycle's benchmark result. Its `measure` names the metric by which cycles are
-ranked, such as pass@1, and its `estimate` is that metric's mean and confidence interval.
+Cycle 0 stands for the starting policy. A `CycleScore` holds the cycle's benchmark result. Its
+`measure` names the metric by which cycles are ranked, such as pass@1, and its `estimate` is that
+metric's mean and confidence interval.
 """
 
 import json

@@ -1,8 +1,8 @@
 """Finds the policy of each cycle of a run, and deletes old adapters.
 
-A policy is the base model with the adapter that a cycle trained. A cycle may be skipped without
-training, so `last_trained()` goes back to the latest cycle that did train. With `raft.overlap`, the
-next cycle is sampled while the current one trains, so its samples come from an older policy.
+A cycle may be skipped without training, so `last_trained()` goes back to the latest cycle that did
+train. With `raft.overlap`, the next cycle is sampled while the current one trains, so its samples
+come from an older policy.
 """
 
 from functools import lru_cache, partial

@@ -2,9 +2,8 @@
 
 This is the dynamic sampling of DAPO (Yu et al., arXiv 2503.14476).
 
-A cycle samples a batch of problems, and then trains on the samples. A group is the samples of one
-problem. If they all pass or all fail, their advantages are 0 and the group teaches nothing. Spare
-problems from outside the batch are then sampled in further rounds to replace such groups.
+If a group's samples all pass or all fail, their advantages are 0 and the group teaches nothing.
+Spare problems from outside the batch are then sampled in further rounds to replace such groups.
 """
 
 import math

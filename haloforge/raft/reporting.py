@@ -1,9 +1,4 @@
-"""Describes a run's cycles on the console and in the model card.
-
-A cycle samples completions, judges them, selects some, and trains on those. A short cycle does this
-for only one batch of the problems, so it is like a step of GRPO. A repair is a further attempt at
-a problem after a failed sample.
-"""
+"""Describes a run's cycles on the console and in the model card."""
 
 from dataclasses import asdict
 from pathlib import Path

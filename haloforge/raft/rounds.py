@@ -1,6 +1,6 @@
 """Plans the rounds in which a cycle samples its completions.
 
-A cycle is one pass of sampling, judging and training. By default it samples in a single round.
+By default a cycle samples in a single round.
 
 With `raft.adaptive`, problems with mixed results get more completions, and problems whose results
 all agree get no more. As in Reinforce-Ada (Xiong et al., arXiv 2510.04996), a problem that one

@@ -1,8 +1,8 @@
 """The default sampler of RAFT, which finishes all samples of a cycle before the cycle trains.
 
-A cycle is one round of sampling, judging and training. The sampler delegates to the run's
-`Rollouts`, which generates and judges completions. It is also the base class of the sampler for
-partial rollouts (`partial/rollouts.py`), whose samples may span several cycles.
+The sampler delegates to the run's `Rollouts`, which generates and judges completions. It is also
+the base class of the sampler for partial rollouts (`partial/rollouts.py`), whose samples may span
+several cycles.
 """
 
 from collections.abc import Iterator, Sequence

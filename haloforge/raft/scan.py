@@ -2,11 +2,9 @@
 
 Only a few numbers are kept for each candidate. Its text stays on disk until it has been selected.
 
-Samples are stored in Parquet files called shards, and each has a verdict with an outcome and a
-reward. A sample is scored unless its outcome is in UNSCORED, which means that the infrastructure or
-the problem was at fault. A program is trivial if it could not solve any problem, such as
-`int main(){}`. A repair is a further attempt at a failed sample. In the code, `place` is a
-problem's position in the list of problems, and `index` is a sample's number within its problem.
+A program is trivial if it could not solve any problem, such as `int main(){}`. In the code, `place`
+is a problem's position in the list of problems, and `index` is a sample's number within its
+problem.
 """
 
 from array import array

@@ -1,9 +1,8 @@
 """Selects the judged samples that the next policy is trained on.
 
-RAFT keeps the best completions of each problem, and objectives such as GRPO weight each
-completion by its advantage. A sample is scored unless the infrastructure or faulty tests kept it
-from being judged. Its graded reward is the verifier's, which gives partial credit, such as for
-compiling.
+RAFT keeps the best completions of each problem, and objectives such as GRPO weight each completion
+by its advantage. A sample's graded reward is the verifier's, which gives partial credit, such as
+for compiling.
 
 Rounds and attempts are different things. With adaptive sampling, later rounds add samples for
 some of the problems. A later attempt is a repair, in which the model sees its failed program and

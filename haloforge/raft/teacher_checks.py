@@ -1,9 +1,8 @@
 """Finds a run's teacher, checks that it suits the policy, and compares the two models.
 
-The policy is the model being trained, and the teacher is a stronger model. In distillation (an
-objective with `has_teacher`), the policy learns the teacher's token probabilities, so both need the
-same vocabulary. Otherwise the teacher only writes completions for unsolved problems, and may be any
-model or the URL of a server.
+In distillation (an objective with `has_teacher`), the policy learns the teacher's token
+probabilities, so both need the same vocabulary. Otherwise the teacher only writes completions for
+unsolved problems, and may be any model or the URL of a server.
 """
 
 from collections.abc import Mapping, Sequence

@@ -6,8 +6,7 @@ only once. It requests one completion after another until one is correct, up to
 `raft.teacher_samples`. The completions are stored in the `teacher/` folder of the first cycle that
 needed them. Cycle 0 stands for the time before the first cycle, and uses the run's own folder.
 
-A teacher is either a local model (`Policy`) or a model behind an API (`ModelServer`). A shard is a
-file of stored samples.
+A teacher is either a local model (`Policy`) or a model behind an API (`ModelServer`).
 """
 
 from collections import defaultdict

@@ -1,10 +1,5 @@
 """The Ray actor that holds an engine, runs its requests concurrently and swaps its policy.
 
-An engine is a loaded model that generates text, with vLLM or transformers. A policy is a base model
-with an optional adapter, and its digest identifies its weights. A partial rollout is a completion
-that is interrupted when the policy changes, keeps its tokens, and continues under the next policy.
-An episode is a conversation in which the model uses tools over several turns.
-
 Calls into the engine are wrapped in `exit_if_dead`, which ends this process if the engine's
 subprocesses have died, so that Ray restarts the actor.
 """

@@ -1,9 +1,8 @@
 """Limits the number of open episodes to what each engine's KV cache can hold.
 
-An episode is a conversation of several turns, and an engine is a vLLM instance. Between two turns,
-an episode's history is kept only in cache blocks that vLLM regards as free, and vLLM evicts the
-oldest of these first. If too many episodes are open, every turn therefore has to recompute its
-whole history.
+Between two turns, an episode's history is kept only in cache blocks that vLLM regards as free, and
+vLLM evicts the oldest of these first. If too many episodes are open, every turn therefore has to
+recompute its whole history.
 """
 
 

@@ -1,8 +1,7 @@
 """The interface of an inference engine, which vLLM and transformers implement.
 
 This module also has the rules that both share for ending a completion at a stop string or after the
-code block with its answer. A policy is a base model with an optional LoRA adapter. An episode is a
-conversation in which the model uses tools over several turns.
+code block with its answer.
 """
 
 import importlib.util

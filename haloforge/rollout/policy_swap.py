@@ -2,9 +2,8 @@
 
 Merged weights are faster to run, but rounding them to 16 bits can erase a small update.
 
-An engine is a vLLM instance, and a policy is a base model with an optional LoRA adapter. The update
-is the change that the adapter makes to the weights. It is `complete` if it changes only the
-matrices that the adapter targets. The setting `policy_swap` is `merge`, `lora` (unmerged) or
+The update is the change that an adapter makes to the weights. It is `complete` if it changes only
+the matrices that the adapter targets. The setting `policy_swap` is `merge`, `lora` (unmerged) or
 `auto`.
 """
 

@@ -1,9 +1,7 @@
 """Starts, controls and stops the engine actors of a run.
 
-An engine is a vLLM instance in a Ray actor. A policy is the base model with or without trained
-weights, and is identified by a digest. An engine's "facts" are a dictionary of its state and
-metrics. With partial rollouts, unfinished completions are paused for an update of the policy, and
-then continue under the new policy.
+An engine's "facts" are a dictionary of its state and metrics. With partial rollouts, unfinished
+completions are paused for an update of the policy, and then continue under the new policy.
 """
 
 import time

@@ -1,8 +1,7 @@
 """The settings of the inference engines and of sampling.
 
 `RolloutSettings` is what the user configures. `Sampling` and `EpisodeConfig` are the subsets that
-change what is generated, so a run cannot resume with other values for them. An episode is a sample
-in which the model uses tools over several turns, and a policy is a model with an optional adapter.
+change what is generated, so a run cannot resume with other values for them.
 """
 
 from typing import Any, Literal

@@ -1,6 +1,5 @@
 """The vLLM engine, which batches continuously, caches prefixes and replaces weights in place.
 
-An engine generates completions with a policy, which is a base model with an optional LoRA adapter.
 Training makes new policies, and `take` loads each one without a restart. If `spec.lora_rank` is 0,
 the adapter is merged into the weights. Otherwise vLLM applies it as a LoRA of at most that rank.
 

@@ -1,9 +1,6 @@
 """The part of a session that involves no running workers: its nodes, placement and models.
 
-A session holds what one command uses on Ray. Its workers are engines (which generate completions),
-trainers, and verifiers (which compile and test the completions). A placement says how many engines
-and trainers there are, and which CPUs and GPUs they get. A policy is a base model with an optional
-LoRA adapter.
+A placement says how many engines and trainers there are, and which CPUs and GPUs they get.
 """
 
 from collections.abc import Sequence

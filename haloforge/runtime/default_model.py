@@ -2,7 +2,7 @@
 
 The defaults differ between releases, and a resumed run must keep the model that it began with. That
 model is recognised from the run's folder, which holds its settings (CONFIG) and a record of its
-inputs (IDENTITY). A policy is a base model with an optional adapter, identified by a digest.
+inputs (IDENTITY).
 """
 
 from contextlib import suppress

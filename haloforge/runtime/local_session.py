@@ -1,7 +1,7 @@
 """A session for small jobs, which starts no Ray.
 
-A `Session` is the context manager in which a command works. It normally connects to Ray, and owns
-the engines, verifiers and trainers. For judging only a few samples, starting Ray does not pay off.
+A `Session` normally connects to Ray, and owns the engines, verifiers and trainers. For judging only
+a few samples, starting Ray does not pay off.
 """
 
 import signal

@@ -1,9 +1,8 @@
 """Fits engines, trainers, replicas and verifiers onto a given list of nodes.
 
-An engine is a vLLM instance, and a replica is an engine that serves clients. A verifier is a worker
-that judges completions. A `Placement` gives the numbers of engines and trainers and the resources
-that each reserves, and a `Fleet` gives the same for verifiers. The argument `gpus` says whether
-engines and trainers run on GPUs.
+A replica is an engine that serves clients. A `Placement` gives the numbers of engines and trainers
+and the resources that each reserves, and a `Fleet` gives the same for verifiers. The argument
+`gpus` says whether engines and trainers run on GPUs.
 
 These functions do not call Ray. `nodes.py` applies them both to the live nodes and to the nodes
 that an autoscaler may add.

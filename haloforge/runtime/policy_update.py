@@ -1,12 +1,11 @@
 """Trains a policy once, and saves the new adapter or model with its provenance and model card.
 
-A policy is a base model with an optional LoRA adapter. One update is a whole SFT run, or the
-training part of one cycle of sampling and training. A short cycle covers only one batch of
-problems, so it passes its optimizer state (`Moments`) on to the next cycle.
+One update is a whole SFT run, or the training part of one cycle. A short cycle covers only one
+batch of problems, so it passes its optimizer state (`Moments`) on to the next cycle.
 
-The `Session` holds the run's Ray resources. Its `trainer_pool`, if any, keeps the training
-processes alive between cycles. A `Placement` (`place`) gives the number of trainers and their CPUs,
-GPUs and nodes. `fitted` chooses the batch size for it, and `tuned` the micro-batches.
+The session's `trainer_pool`, if any, keeps the training processes alive between cycles. A
+`Placement` (`place`) gives the number of trainers and their CPUs, GPUs and nodes. `fitted` chooses
+the batch size for it, and `tuned` the micro-batches.
 """
 
 import json

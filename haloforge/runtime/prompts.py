@@ -1,8 +1,4 @@
-"""Turns problems into prompts for engines, and checks that they leave room for a completion.
-
-An engine is a vLLM or transformers instance that samples completions from a policy, which is a base
-model with an optional adapter. The `Session` holds the command's settings and tokenizers.
-"""
+"""Turns problems into prompts for engines, and checks that they leave room for a completion."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 

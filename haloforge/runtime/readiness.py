@@ -1,8 +1,7 @@
 """Checks before sampling that every verifier node can judge problems with files or libraries.
 
-Verifiers are the workers that test completions. Some problems need more than a compiler: a
-project's folder, a database, or an environment of installed libraries. If a node lacks one, the run
-should fail at once. A few references, which are the problems' known correct solutions, are judged
+Some problems need more than a compiler: a project's folder, a database, or an environment of
+installed libraries. If a node lacks one, the run should fail at once. A few references are judged
 too. For a problem that asks for a fix to a project, the reference consists of edits.
 """
 

@@ -1,8 +1,7 @@
 """A run's connection to Ray, and its vLLM engines, which start when they are first needed.
 
-`Session.engines` is the main method: it returns engines that have a policy loaded. A policy is a
-base model with an optional LoRA adapter. Engines either merge the adapter into their weights, or
-apply it unmerged (`policy_swap="lora"`).
+`Session.engines` is the main method: it returns engines that have a policy loaded. Engines either
+merge an adapter into their weights, or apply it unmerged (`policy_swap="lora"`).
 
 The other workers are trainers, and verifiers, which test completions. The `placement` says how
 many engines and trainers there are, and which CPUs and GPUs each reserves. If they share GPUs

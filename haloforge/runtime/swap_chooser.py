@@ -12,9 +12,8 @@ from haloforge.rollout.settings import RolloutSettings
 class SwapChooser:
     """Remembers the swap for each policy, and learns from engines that fail to start.
 
-    A policy is a base model with an optional LoRA adapter, and an engine samples from it. A swap
-    says whether engines merge the adapter into the weights or apply it as LoRA, and with which
-    settings they must be started.
+    A swap says whether engines merge the adapter into the weights or apply it as LoRA, and with
+    which settings they must be started.
     """
 
     def __init__(self) -> None:

@@ -1,7 +1,7 @@
 """Runs a Python program in a fork of the spawner's interpreter, which saves Python's startup time.
 
-The spawner is a small Python process that forks once for each sandbox. It calls `hide_spawner` when
-it starts. Each fork that runs a Python program then takes these steps:
+The spawner calls `hide_spawner` when it starts. Each fork that runs a Python program then takes
+these steps:
 
 1. `prepare_program` compiles the program, and makes the interpreter look newly started.
 2. The spawner's main script executes the program.

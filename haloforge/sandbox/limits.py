@@ -1,9 +1,7 @@
 """The resource limits of a sandbox, and the guards that isolate it.
 
-A tier is a level of isolation. The strongest uses Linux namespaces. Where those are unavailable, a
-weaker tier relies on Landlock, which restricts access to files, and seccomp, which filters system
-calls. The verifier is the process that requests a sandbox and watches it, and the spawner is the
-small process that forks it.
+The strongest tier uses Linux namespaces. Where those are unavailable, a weaker tier relies on
+Landlock, which restricts access to files, and seccomp, which filters system calls.
 """
 
 import math

@@ -5,9 +5,7 @@ which has tools from rustup, conda, nvm, SDKMAN or a cluster's modules. If a too
 system's folders, sandboxes see its installation folder read-only. If they cannot enter that folder,
 they see a mirror of it instead (see `mirrors.py`).
 
-A mirror is a copy of a folder, in a place that the sandboxes' unprivileged user can enter.
-`reachable` returns a folder itself if that user can enter it, and otherwise its mirror. The spawner
-is the small Python process that starts each sandbox.
+`reachable` returns a folder itself if sandboxes can enter it, and otherwise its mirror.
 """
 
 import contextlib

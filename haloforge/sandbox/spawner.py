@@ -1,9 +1,9 @@
 """The spawner: a small process that starts sandboxes, so that the large verifier never forks.
 
-The verifier is the process that judges model-written programs. It sends one message for each
-sandbox. The spawner then forks the sandbox's first process (`first_process.py`), which in turn
-forks the program. The reply is a pidfd (a file descriptor that refers to the first process), or an
-error message. When the verifier closes its socket, the spawner and all sandboxes exit.
+The verifier sends one message for each sandbox. The spawner then forks the sandbox's first process
+(`first_process.py`), which in turn forks the program. The reply is a pidfd (a file descriptor that
+refers to the first process), or an error message. When the verifier closes its socket, the spawner
+and all sandboxes exit.
 
 A message holds two numbers: the limit on processes and threads, and the limit on the bytes to
 return from the program's output file. It also carries file descriptors: a file with the request,

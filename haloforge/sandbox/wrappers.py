@@ -1,10 +1,9 @@
 """Builds the command prefixes that drop the spawner's privileges and put it in namespaces.
 
-The spawner is a small helper process that forks one sandbox for each untrusted program. The file
-system that bubblewrap builds for it here is the root of all its sandboxes. Each of them then mounts
-its own writable folder at BOX, and its own fake /proc, which is a folder of ordinary files. A
-workspace is a sandbox that stays alive to run several shell commands. Those need a real proc file
-system for /dev/fd, so they get a separate /dev, which is prepared at WORKSPACE_DEV.
+The file system that bubblewrap builds for the spawner here is the root of all its sandboxes. Each
+of them then mounts its own writable folder at BOX, and its own fake /proc, which is a folder of
+ordinary files. A workspace's commands need a real proc file system for /dev/fd, so they get a
+separate /dev, which is prepared at WORKSPACE_DEV.
 """
 
 import os

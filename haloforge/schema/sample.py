@@ -1,9 +1,6 @@
 """`Sample` and `Verdict`, with their Arrow schemas.
 
-A sample is a stored completion of a policy, which is a base model with an optional adapter. A
-sample may also be an episode: a conversation in which the model uses tools, whose outputs are
-called observations. A verdict is the result of judging a sample, which means compiling and testing
-the code in it.
+In an episode, the outputs of the tools are called observations.
 """
 
 from collections.abc import Mapping

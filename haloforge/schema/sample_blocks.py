@@ -4,8 +4,8 @@ Each block costs Ray Data's driver about ten milliseconds. With one sample in ea
 would be limited to a hundred samples a second. Samples that finish at about the same time therefore
 share a block. A block is an Arrow table with a single row, which holds the list of samples.
 
-A sample is a model's completion. A verifier tests the samples of a block, and returns a judged
-block, which also holds a verdict (the test result) for each sample, and the verifier's metrics.
+A verifier tests the samples of a block, and returns a judged block, which also holds a verdict for
+each sample, and the verifier's metrics.
 """
 
 import json

@@ -2,8 +2,8 @@
 
 The ingress is the OpenAI-compatible HTTP front end, which routes each request to the vLLM engines
 of its model. LoRA adapters are served by the engines of their base model. A `Catalogue` lists the
-models that clients can request, and a `Policy` is a base model with an optional adapter. An
-optional deployment of judges runs the tests that a client sends with its request.
+models that clients can request. An optional deployment of judges runs the tests that a client sends
+with its request.
 """
 
 import warnings

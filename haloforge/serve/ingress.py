@@ -1,8 +1,8 @@
 """The HTTP front end: Ray Serve's OpenAI-compatible app, extended to look up models by name.
 
-Each base model has its own vLLM engines, which also serve its LoRA adapters. A policy is a base
-model with or without an adapter. The `Catalogue` finds the policy for a requested name, and returns
-it as a `Served`. A `RefusedError` becomes an HTTP error response.
+Each base model has its own vLLM engines, which also serve its LoRA adapters. The `Catalogue` finds
+the policy for a requested name, and returns it as a `Served`. A `RefusedError` becomes an HTTP
+error response.
 """
 
 import asyncio

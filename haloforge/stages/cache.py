@@ -1,9 +1,6 @@
 """Lists haloforge's caches on this machine, and deletes entries that can be recreated.
 
-A snapshot is a read-only copy of something that programs are judged with, such as a project, a
-database or an environment. A mirror is a copy of a toolchain that sandboxes can read. An
-environment is a folder of installed libraries, and it is named if problems can refer to it by a
-name. Shared files are those that several snapshots contain as hard links.
+Shared files are those that several snapshots contain as hard links.
 """
 
 import os

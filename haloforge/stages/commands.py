@@ -1,9 +1,8 @@
 """The SFT and RAFT commands. Each checks its output folder, chooses token limits, and trains.
 
-A `Session` holds a command's settings and its Ray workers. A policy is a base model, with or
-without an adapter, and `session.policy(None)` is the model in the settings. `choose_lengths` fits
-the token limits to the data of the stages in `Work`, but a resumed run keeps its limits. With
-`fresh`, an existing run is archived instead of resumed.
+`session.policy(None)` is the model in the settings. `choose_lengths` fits the token limits to the
+data of the stages in `Work`, but a resumed run keeps its limits. With `fresh`, an existing run is
+archived instead of resumed.
 """
 
 from pathlib import Path

@@ -1,10 +1,9 @@
 """Measures the prompts, references and conversations of a command's stages, in tokens.
 
 These lengths are used to choose token limits that fit the data. A stage is SFT, RAFT or a
-benchmark. Conversations are SFT's training data, and references are the problems' known correct
-solutions, which show how long a completion must be allowed to get. A `PromptSet` holds the lengths
-for one set of problems. It `has_repairs` if failed completions are sent back to the model with
-feedback, which makes prompts longer.
+benchmark. The problems' references show how long a completion must be allowed to get. A `PromptSet`
+holds the lengths for one set of problems. It `has_repairs` if failed completions are sent back to
+the model with feedback, which makes prompts longer.
 """
 
 from collections.abc import Iterator, Sequence

@@ -6,8 +6,7 @@ length of a training example (MAX_LENGTH). `data_lengths.py` measures the data, 
 they fit into memory.
 
 A `Work` lists the stages that the command will run (SFT, RAFT and benchmarks), their models
-(`policies`), and the kinds of worker that they need (`parts`). A `Session` holds the command's
-settings and its Ray cluster.
+(`policies`), and the kinds of worker that they need (`parts`).
 """
 
 from collections.abc import Iterator, Mapping, Sequence

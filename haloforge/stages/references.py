@@ -1,8 +1,7 @@
 """Checks problems' reference solutions before a run trusts their tests.
 
-A reference is a problem's known correct solution. If it fails, the problem or its tests are faulty.
-The ids of such problems can be written to a file. If `raft.exclude` is set to that file, training
-leaves them out.
+If a reference fails, the problem or its tests are faulty. The ids of such problems can be written
+to a file. If `raft.exclude` is set to that file, training leaves them out.
 """
 
 from collections.abc import Sequence

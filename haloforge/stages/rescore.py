@@ -3,9 +3,8 @@
 `plan` checks the inputs. `rescore` then commits verdicts to a work folder, so that it can resume,
 and finally combines them into one Parquet file.
 
-A verdict is the result of judging one sample. It is lost if an infrastructure error prevented
-judging, and a rerun then tries that sample again. A job's identity records its inputs and settings,
-so that verdicts from different inputs are never mixed.
+A rerun tries each lost sample again. A job's identity records its inputs and settings, so that
+verdicts from different inputs are never mixed.
 """
 
 import json

@@ -1,9 +1,4 @@
-"""Supervised fine-tuning (SFT), the stage before RAFT.
-
-A `Policy` is a base model with an optional adapter. The `Session` holds the settings, the Ray
-resources and the progress display of the command. A run's identity is a record of its data and
-settings, which is stored in its folder so that only the same run can resume there.
-"""
+"""Supervised fine-tuning (SFT), the stage before RAFT."""
 
 from collections.abc import Sequence
 from contextlib import suppress

@@ -1,7 +1,6 @@
 """Runs an agent on a copy of the user's checkout, and returns the changes that it made.
 
-An episode is one conversation in which the model runs shell commands in a sandboxed copy of the
-project. The model runs either on haloforge's own vLLM engines, or behind an API (`ServedPolicy`).
+The model runs either on haloforge's own vLLM engines, or behind an API (`ServedPolicy`).
 """
 
 import re

@@ -1,9 +1,8 @@
 """Runs a study: one pipeline per seed, with each result saved to a small file and then pooled.
 
-A pipeline trains a model and benchmarks it at each stage, such as `base`, `sft` and `raft`. A
-measure is a metric such as `pass@1`. Repeating the pipeline with several seeds shows whether a gain
-is more than luck. Each result file holds a digest of its settings and data, so that results of
-different experiments are never pooled.
+A pipeline trains a model and benchmarks it at each stage, such as `base`, `sft` and `raft`.
+Repeating the pipeline with several seeds shows whether a gain is more than luck. Each result file
+holds a digest of its settings and data, so that results of different experiments are never pooled.
 """
 
 import json

@@ -1,10 +1,10 @@
 """Reads the manifests in a `commits` folder, which list the valid shards of samples and
 verdicts.
 
-A shard is a Parquet file. Samples (generated completions) and their verdicts (test results) are
-written as two shards of the same name. They count as stored, or committed, only once a numbered
-JSON manifest names them, so a crash cannot leave half-written data in use. Compaction merges small
-commits into a new one, whose manifest lists the commits that it replaces.
+Samples and their verdicts are written as two shards of the same name. They count as stored, or
+committed, only once a numbered JSON manifest names them, so a crash cannot leave half-written data
+in use. Compaction merges small commits into a new one, whose manifest lists the commits that it
+replaces.
 """
 
 import json

@@ -1,7 +1,6 @@
 """Counts the turns of stored episodes, and why they ended.
 
-An episode is a sample in which the model uses tools over several turns. A shard is one Parquet file
-of samples. Samples that are not episodes have nulls in the columns that are read here.
+Samples that are not episodes have nulls in the columns that are read here.
 """
 
 from collections import Counter

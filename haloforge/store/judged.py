@@ -1,8 +1,6 @@
 """Reads samples together with their verdicts, and says which of them solve their problem.
 
-A sample is a stored completion, and its verdict is the result of compiling and testing it. A shard
-is one Parquet file of samples. Its verdicts are in a file of the same name in a sibling folder, in
-the same order.
+A shard's verdicts are in a file of the same name in a sibling folder, in the same order.
 """
 
 from collections.abc import Collection, Sequence

@@ -1,9 +1,8 @@
 """A lease that lets only one driver at a time work on a run in object storage.
 
-A driver is the main process of a haloforge command. It renews its lease regularly by rewriting a
-file in the storage. If a driver was killed on this machine or in this container, a new driver takes
-over its lease immediately. A lease from another machine is taken over once it has missed several
-renewals.
+A driver renews its lease regularly by rewriting a file in the storage. If a driver was killed on
+this machine or in this container, a new driver takes over its lease immediately. A lease from
+another machine is taken over once it has missed several renewals.
 
 A driver checks its lease before every write that makes other files valid, such as a manifest. If it
 has missed a renewal, because it was suspended or could not reach the storage, it checks the lease

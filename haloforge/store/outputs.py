@@ -6,8 +6,7 @@ Anything else is left alone, or is archived if `--fresh` is given.
 A run locks its folder from the start, and resumes in that folder (`claim`). Other commands check
 their output paths before any slow work, and again once all files are written (`Outputs`).
 
-To archive something is to rename it to `NAME.old-1`. A sidecar is the file `NAME.meta.json` beside
-a data file, which records how that file was made.
+To archive something is to rename it to `NAME.old-1`.
 """
 
 import os

@@ -1,7 +1,5 @@
 """Reads chosen columns from the Parquet files in which a run stores its samples and verdicts.
 
-A sample is a model's completion, and a verdict is the result of judging it.
-
 Parquet's checksums are verified, so that a corrupt file is noticed. Columns that were added after
 the first release are null in older files.
 """

@@ -1,11 +1,10 @@
 """Keeps a run folder in object storage, while the driver works on a local copy of it.
 
-The driver is the process that runs the command. Each file is uploaded as soon as it is complete, in
-the order in which files are written. A manifest therefore arrives after the data files (shards)
-that it makes valid, and no rename is needed, which object storage does not offer. A folder that is
-valid only as a whole, such as an adapter, holds the marker file PARTIAL until all its files have
-arrived. A resumed run first makes the local copy match the storage, and so discards whatever was
-never uploaded.
+Each file is uploaded as soon as it is complete, in the order in which files are written. A manifest
+therefore arrives after the data files (shards) that it makes valid, and no rename is needed, which
+object storage does not offer. A folder that is valid only as a whole, such as an adapter, holds the
+marker file PARTIAL until all its files have arrived. A resumed run first makes the local copy match
+the storage, and so discards whatever was never uploaded.
 
 Failed requests are retried for a while (`bucket.py`), except for uploads of logs and the report,
 which a run does not need. Those files are kept locally until they are uploaded, even across a

@@ -4,10 +4,8 @@ A commit writes one shard of samples, one shard of verdicts, and then a manifest
 Shards without a manifest are ignored, so the folder stays valid whenever a process is killed.
 Parquet's CRC-32 page checksums reveal corrupt files when they are read.
 
-A sample is a model's completion, and its verdict is the result of testing it. A sample is called
-lost if its verdict is an infrastructure error. It can be judged again. An episode is a sample with
-several turns of tool use. If the error struck during those turns, the episode is unplayed: it has
-nothing to judge, and must be replayed.
+A lost sample can be judged again. If the error struck during an episode's turns, the episode is
+unplayed: it has nothing to judge, and must be replayed.
 
 If the run is in object storage, `folder` is its local copy, and the functions named `*_if_remote`
 repeat local changes in the storage.

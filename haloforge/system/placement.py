@@ -1,9 +1,7 @@
 """Divides Ray's CPUs and GPUs among engines, verifiers and trainers, so that they cannot deadlock.
 
-Engines are vLLM instances that sample completions, verifiers run the tests on them, and trainers
-update the model. A cycle is one round of all three. With `raft.overlap`, the next cycle is sampled
-during training. With `raft.problems_per_cycle`, cycles are short: each samples only a batch of
-problems.
+With `raft.overlap`, the next cycle is sampled during training. With `raft.problems_per_cycle`,
+cycles are short: each samples only a batch of problems.
 
 Ray reserves CPUs instead of measuring their use. On two cores, an engine and two trainers that
 reserve one CPU each would therefore wait forever. This module sizes the reservations so that all

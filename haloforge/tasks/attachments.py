@@ -5,10 +5,9 @@ and are made absolute here. The prompt is extended with a database's schema, or 
 files to write.
 
 A row is a problem as a data set gives it, before validation, and `place` is its location, such as
-`data.jsonl, line 7`. A judge is a way to test completions. `project` runs a project's tests on the
-files that the model writes, and `patch` runs them after its edits. `sql` compares the results of
-queries, and `calls` calls a function with a typed signature. A `reference` is a known solution. A
-`database` is a path, or a SQL script that creates the database.
+`data.jsonl, line 7`. The judge `project` runs a project's tests on the files that the model writes,
+and `patch` runs them after its edits. `sql` compares the results of queries, and `calls` calls a
+function with a typed signature. A `database` is a path, or a SQL script that creates the database.
 """
 
 import json

@@ -1,9 +1,8 @@
 """Selects the problems of a benchmark, and applies the settings of a suite's official protocol.
 
-A suite is a public benchmark, such as HumanEval. Its official protocol is the way in which its
-authors prompt, sample and judge. The alternative is haloforge's protocol, named `own`. The prompt
-style is INSTRUCT for a chat, or BASE for plain text that the model continues. The section `rollout`
-holds the sampling settings, and pydantic's `model_fields_set` tells which ones the user has set.
+haloforge's protocol is named `own`. The prompt style is INSTRUCT for a chat, or BASE for plain text
+that the model continues. The section `rollout` holds the sampling settings, and pydantic's
+`model_fields_set` tells which ones the user has set.
 """
 
 import re

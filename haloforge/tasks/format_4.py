@@ -4,8 +4,7 @@ A run resumes only if its training data is unchanged, and the current reader con
 differently. "Format 4" is the version number of the run folders that those releases wrote.
 
 A turn is one message. `TOOLS` is the field with the definitions of tools, `CALLS` the field with a
-turn's tool calls, and `TRAJECTORY` the column that names the format of an agent's transcript. A
-`place` is the row's location, for error messages.
+turn's tool calls, and `TRAJECTORY` the column that names the format of an agent's transcript.
 """
 
 import json

@@ -1,9 +1,5 @@
 """Parses a row that uses haloforge's field names into a `Problem`.
 
-A problem is a prompt, usually with tests. Its `judge` names the way in which programs are tested:
-for example, `stdio` compares outputs with `tests`, and `function` runs `test_code`. `place` is the
-row's location, such as "a.jsonl, line 3", which error messages name.
-
 `parse_problem` does the parsing. `parse_native_problem` wraps it, and also accepts conversations
 that use other names for the roles or that end with an answer.
 """

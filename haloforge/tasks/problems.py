@@ -2,8 +2,7 @@
 
 `read_problems` returns the problems of one source, and `choose_problems` selects a run's problems
 as its settings say. A bundled set ships with haloforge. A problem has either a chat prompt or a
-`prefix`, which is plain text for a base model to continue. A `place` is a row's location for error
-messages, such as `data.jsonl, line 7`.
+`prefix`, which is plain text for a base model to continue.
 
 A run stores a digest of its problems, and resumes only if that digest is unchanged. Earlier
 releases read the same files slightly differently, so `earlier_readings` reproduces their results.

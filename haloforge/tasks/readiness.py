@@ -1,8 +1,7 @@
 """The report that `env prepare --tasks` writes beside a file of ready tasks.
 
-A task is an issue in a repository, as in SWE-bench, and its gold patch is the known fix. The
-command checks each task, and writes those that work, the ready ones, to a file. The report has a
-line for every task, so that later scores can say how many tasks were left out.
+The command checks each task, and writes those that work, the ready ones, to a file. The report has
+a line for every task, so that later scores can say how many tasks were left out.
 """
 
 from collections.abc import Collection

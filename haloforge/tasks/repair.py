@@ -5,10 +5,9 @@ The feedback reveals nothing about hidden tests except the kind of failure. Comp
 shown only if the program was compiled without any test code. Inputs and outputs are shown only for
 public tests.
 
-A verdict is the result of judging a completion, with an outcome and diagnostics.
 `Task(problem).judge` describes how a problem is tested: by standard input and output
 (`has_stdio_tests`), by function calls (`has_call_tests`), or by applying the completion's edits to
-a project (`applies_edits`). A custom verifier is a user's own judging code.
+a project (`applies_edits`).
 """
 
 import re

@@ -1,9 +1,8 @@
 """Reads stored samples that are to be judged. Errors name the file and the row of the sample.
 
-A sample is a model's completion, or its bare code, for one problem. Its row either names the
-problem by id or carries the problem's own fields. `scan` validates a whole file before any work
-starts, and `read_samples` then yields its samples. A row's "place" is a text such as `data.jsonl,
-line 7`. A problem's judge is the way in which it is tested.
+A sample's row has a completion or its bare code, and either names the problem by id or carries the
+problem's own fields. `scan` validates a whole file before any work starts, and `read_samples` then
+yields its samples.
 """
 
 import json

@@ -2,7 +2,7 @@
 
 The prompt style decides how a problem is shown to the model, such as a chat or plain text. The
 completion format decides what the model writes, such as one code block, several files or edits. The
-judge runs the problem's kind of tests. A reference is a known correct solution.
+judge runs the problem's kind of tests.
 """
 
 from haloforge.schema import Problem

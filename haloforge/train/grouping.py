@@ -1,8 +1,8 @@
 """Shuffles rows in small groups that share a prefix, so that a step computes the prefix once.
 
-A row is a training example, and a step is one optimizer step. A plain shuffle would scatter the
-rows that begin with the same long prompt over many steps. Here the rows are sorted by checksums of
-their prefixes, and only small groups of neighbours are shuffled.
+A plain shuffle would scatter the rows that begin with the same long prompt over many steps. Here
+the rows are sorted by checksums of their prefixes, and only small groups of neighbours are
+shuffled.
 """
 
 import math

@@ -1,7 +1,7 @@
 """The KL penalty towards the policy from which training started.
 
 Both policies have the same base model, so no second model is loaded. `with_adapter` puts the
-starting adapter in place while its log-probabilities are computed. A row is one training example.
+starting adapter in place while its log-probabilities are computed.
 """
 
 from collections.abc import Iterable, Iterator, Sequence

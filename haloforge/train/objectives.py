@@ -3,7 +3,7 @@
 The methods take tensors with one entry per sampled token. `p` is the token's current
 log-probability, and `o` is its old log-probability from before the cycle's first step, both at the
 objective's temperature. `completion` is the index of the token's completion, and `advantage` is
-that completion's advantage. A cycle is one round of sampling and then training on the samples.
+that completion's advantage.
 
 The ratio is exp(p - o). An objective overrides up to four methods: `advantages` weights a problem's
 completions, `log_ratio` chooses a ratio per token or per completion, `loss` gives each token's

@@ -1,9 +1,9 @@
 """Computes a prefix that several rows share, such as a group's prompt, only once.
 
-A row is one training example. The rows are sorted, and each row adds to a sequence only the tokens
-after its common prefix with the previous row. The sequence is then a prefix tree in depth-first
-order. A token attends to its ancestors, and keeps the position that it has in its rows. Losses and
-gradients are the same as for separate rows.
+The rows are sorted, and each row adds to a sequence only the tokens after its common prefix with
+the previous row. The sequence is then a prefix tree in depth-first order. A token attends to its
+ancestors, and keeps the position that it has in its rows. Losses and gradients are the same as for
+separate rows.
 
 For example, the rows `A B C` and `A B D` become the sequence `A B C D` with the positions 0, 1, 2
 and 2. `D` attends to `A` and `B`, but not to `C`.

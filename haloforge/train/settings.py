@@ -1,7 +1,6 @@
 """The settings of the LoRA adapter and the training loop.
 
-A `Section` is a pydantic model for one section of the configuration file. RAFT is the training loop
-that repeats cycles of sampling, judging and training. A row is one training example.
+A `Section` is a pydantic model for one section of the configuration file.
 """
 
 from typing import Annotated, Any, Literal

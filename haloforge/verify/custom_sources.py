@@ -1,7 +1,7 @@
 """Finds custom verifiers, which may be a class in a file, an installed entry point or a command.
 
-A custom verifier is the user's own code for judging a program. The content of its files is sent to
-the Ray actors that do the judging, so that it loads on any machine.
+The content of a custom verifier's files is sent to the Ray actors that do the judging, so that it
+loads on any machine.
 """
 
 import functools

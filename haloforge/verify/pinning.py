@@ -1,8 +1,5 @@
 """Pins a problem: replaces the names of its project, database and environment with the paths of
-their immutable snapshots. A run then judges with the same files from its start to its end.
-
-A snapshot is a stored copy of these files. An environment is a set of installed libraries.
-"""
+their immutable snapshots. A run then judges with the same files from its start to its end."""
 
 import functools
 from collections.abc import Callable, Iterable

@@ -1,7 +1,7 @@
 """Checks reference solutions: each must pass the tests of its problem.
 
-A reference is a problem's known correct solution. It is judged by the same `Verifier` as a model's
-samples, so a failure shows that the problem or its tests are broken.
+A reference is judged by the same `Verifier` as a model's samples, so a failure shows that the
+problem or its tests are broken.
 """
 
 from collections.abc import Iterable, Mapping

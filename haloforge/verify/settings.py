@@ -1,8 +1,4 @@
-"""The verifier's settings: the toolchain, the number of actors and the limits of a sandbox.
-
-An environment is a named set of installed libraries that programs may use. A snapshot is an
-immutable copy of it, in a folder that is named after its digest.
-"""
+"""The verifier's settings: the toolchain, the number of actors and the limits of a sandbox."""
 
 from contextlib import suppress
 from dataclasses import replace

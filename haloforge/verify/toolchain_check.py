@@ -1,8 +1,7 @@
 """Tests a toolchain on an example program in the sandbox, so that no completion is blamed for a
 broken toolchain.
 
-A toolchain is a compiler or interpreter with its commands. It is built in, or defined by a language
-file, which is a YAML description of a language (`from_file` is then true).
+A toolchain is built in, or defined by a language file (`from_file` is then true).
 """
 
 import re

@@ -3,8 +3,6 @@
 Problems need to see different folders, such as the libraries of an environment or the databases.
 A `Places` object describes these folders. Each distinct `Places` gets its own `Sandbox` object,
 called a spawner here because it owns the process that starts the sandboxes.
-
-An environment is a prepared set of libraries that a problem's programs may import.
 """
 
 import os

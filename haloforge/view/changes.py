@@ -1,8 +1,7 @@
 """Compares two folders of samples, to show which problems were solved before and after.
 
-A `Source` is such a folder: a benchmark, a training cycle's samples, or a cycle's evaluation. A
-`Table` has the samples of all sources as NumPy columns. These store strings as integer codes, which
-`table.dictionary` translates. A sample is scored unless the infrastructure or its problem failed.
+A `Table` has the samples of all sources as NumPy columns. These store strings as integer codes,
+which `table.dictionary` translates.
 """
 
 from typing import NamedTuple

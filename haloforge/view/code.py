@@ -2,7 +2,7 @@
 view`). The code is never run here.
 
 Most samples store only their completion, so the verifier's extraction is repeated here. An
-`Extracted` holds the code and its language. A `Source` is a run's folder of samples.
+`Extracted` holds the code and its language.
 """
 
 import re

@@ -3,9 +3,8 @@
 Repeated strings, such as problem ids and outcomes, become integer codes. Long texts are not read
 here: `rows.py` reads them when they are shown.
 
-A `Source` is a folder of samples, such as those of one training cycle. Its samples are stored in
-shards. A shard is two Parquet files with matching rows, one of samples and one of their verdicts,
-and a `Commit` is the manifest that names these files and their number of rows.
+A shard is two Parquet files with matching rows, one of samples and one of their verdicts, and a
+`Commit` is the manifest that names these files and their number of rows.
 """
 
 from collections.abc import Sequence

@@ -1,7 +1,7 @@
 """Formats the turns of an episode for the web pages and for the terminal.
 
-An episode is a conversation in which the model uses a tool over several turns. A sample stores the
-turns as JSON in `messages`. A "Reply" is a turn of the model, and an "Output" is what it got back.
+A sample stores the turns as JSON in `messages`. A "Reply" is a turn of the model, and an "Output"
+is what it got back.
 """
 
 import json

@@ -2,8 +2,7 @@
 
 The sample browser holds all samples of a run in a `Table`, with one NumPy array for each column. A
 column of strings holds integer codes, which `table.dictionary` translates: `all` lists the strings
-by code, and `known` returns a string's code or -1. A source is a folder of samples, such as those
-of one training cycle or one benchmark. Long texts stay on disk, in Parquet files called shards.
+by code, and `known` returns a string's code or -1. Long texts stay on disk.
 """
 
 import math

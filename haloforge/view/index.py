@@ -4,9 +4,7 @@ The index holds only small columns, such as outcomes and rewards. `Index.table` 
 of them as a `Table`, in which a sample is addressed by its row number. Row numbers can change
 between snapshots, so links identify a sample by its `SampleKey`.
 
-A source is a folder of samples, such as a benchmark or one cycle of sampling and training. It holds
-shards, which are files of samples with their verdicts. A shard counts once it is committed, which
-means that its manifest file has been written. A stamp is a value that changes when a file does.
+A shard counts once it is committed. A stamp is a value that changes when a file does.
 """
 
 import threading

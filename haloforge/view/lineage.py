@@ -1,12 +1,11 @@
 """Traces which policy generated a sample, and which adapters were trained on the sample.
 
-A policy is a base model with or without a LoRA adapter, and is identified by a digest. Each cycle
-of a run samples from the latest policy, selects and ranks the samples to train on, and trains the
-next adapter. A failed sample may get a further attempt, a repair, which names it as its `parent`.
+Each cycle of a run samples from the latest policy, selects and ranks the samples to train on, and
+trains the next adapter. A repair names the failed sample as its `parent`.
 
-A `Source` is the folder that a sample is in. It holds a cycle's samples (`is_cycle`), the
-evaluation after a cycle, or a benchmark (`cycle` is None). `source.first` is the folder of the
-first attempts, and repairs are in its subfolders. `Table` indexes all samples by row.
+A `Source` holds a cycle's samples (`is_cycle`), the evaluation after a cycle, or a benchmark
+(`cycle` is None). `source.first` is the folder of the first attempts, and repairs are in its
+subfolders. `Table` indexes all samples by row.
 """
 
 from collections.abc import Iterator

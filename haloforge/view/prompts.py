@@ -1,9 +1,8 @@
 """Looks up the problem of a sample in the `problems.parquet` that is stored with the samples.
 
-The run viewer uses this to show prompts and tests. A `Source` is one folder of samples in a run,
-such as a cycle or a benchmark. The "problem source" is something else: the file or bundled set that
-the run's settings name as `prompts`. A repair is a further attempt at a failed sample, and its
-field `parent` holds that sample's id.
+The run viewer uses this to show prompts and tests. The "problem source" is the file
+or bundled set that the run's settings name as `prompts`. A repair's field `parent` holds the id of
+the failed sample.
 """
 
 from collections.abc import Iterable, Iterator, Mapping

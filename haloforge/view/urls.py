@@ -2,7 +2,7 @@
 
 The sample browser is a web page that lists a run's samples. A `Filter` selects and sorts them. Its
 `kept` says whether a sample was trained on, and its default order, "commits", is the order in which
-the samples were stored. A source is a folder of samples, such as those of one cycle.
+the samples were stored.
 """
 
 import math

@@ -1,10 +1,7 @@
 """Formats the results of benchmarks and of `halo-forge verify` as text tables.
 
-A measure is a metric such as `pass@1`, and an `Estimate` is its mean with a confidence interval.
-`compile@k` is like pass@k for programs that compile, and `raw_pass@k` judges the whole completion
-without extracting its code. A paired difference compares two models on the same problems. A problem
-is "at fault" if its own tests are broken, and a sample is "lost" if an infrastructure error kept it
-from being judged. Neither counts in the metrics.
+`raw_pass@k` judges the whole completion without extracting its code. A paired difference compares
+two models on the same problems.
 """
 
 import re

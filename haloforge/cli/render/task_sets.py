@@ -1,7 +1,7 @@
 """Formats the result of `env prepare --tasks`: which tasks are ready, and why others are not.
 
-A task is a change to a repository, as in SWE-bench. It is ready if its tests pass with the known
-correct patch and fail without it. `output` is the file to which the ready tasks were written.
+A task is ready if its tests pass with the reference patch and fail without it. `output` is the file
+to which the ready tasks were written.
 """
 
 from collections import defaultdict

@@ -1,8 +1,7 @@
 """Converts the results of commands to plain values for `--json`.
 
-A "tree" is the nested dict that one command prints as JSON. A `Policy` is a trained model with its
-folder. `displayed_location` gives a path as the user knows it, which is a URL for a run in cloud
-storage.
+A "tree" is the nested dict that one command prints as JSON. `displayed_location` gives a path as
+the user knows it, which is a URL for a run in cloud storage.
 """
 
 import json

@@ -2,8 +2,7 @@
 runs.
 
 `data mine` makes problems from a real project by putting a bug into one function, so that a test
-fails. The model must find and fix the bug. A `Candidate` is a function of the project, with its
-path, name and first line.
+fails. The model must find and fix the bug.
 """
 
 import re

@@ -3,8 +3,8 @@ catch.
 
 A bug is one mutation of a function's body, such as a swapped operator. Its problem has a
 `setup_patch` that puts the bug into the project, a prompt that shows the failing test, and the fix
-as its reference solution. A `Candidate` is a function of the project, a `Reach` is a test that runs
-a function, and a `Reason` says why a function yields no problem.
+as its reference solution. A `Reach` is a test that runs a function, and a `Reason` says why a
+function yields no problem.
 """
 
 from collections import defaultdict

@@ -4,8 +4,8 @@ A problem shows the function's signature and docstring (its `head`) and asks for
 the project's own tests judge the answer. They are chosen to fit the test budget, a limit on the
 work that one problem's tests may do.
 
-A `Candidate` is a function that may become a problem. A `Reach` records what one test did with that
-function, such as the branches that it ran. A `Reason` says why a function was left out.
+A `Reach` records what one test did with a function, such as the branches that it ran. A `Reason`
+says why a function was left out.
 """
 
 import re

@@ -6,8 +6,7 @@ holds the project and its test command, and `workers` run the tests in sandboxes
 
 A `Trace` is the record of one test. Its status is "found" if the test was only collected, and
 "passed", "failed", "slow" or the like after a run. A `Reach` is what one test did with one
-function: the branches that it took, the constant that it `returned`, and some example `calls`. A
-`Candidate` is a function that may become a problem.
+function: the branches that it took, the constant that it `returned`, and some example `calls`.
 """
 
 from collections import defaultdict

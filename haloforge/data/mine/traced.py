@@ -1,7 +1,7 @@
 """Mines training problems from the functions of a Python project.
 
 The project's tests run once with tracing, which shows the tests that reach each function. Those
-tests then judge the function's problem. A candidate is a function that may become a problem.
+tests then judge the function's problem.
 
 `Mining` holds the inputs: `frozen` is a fixed copy of the project, `choices` are the user's
 options, and `workers` run jobs in sandboxes, on threads or on Ray. `base` is a template problem

@@ -2,9 +2,7 @@
 machine, and the files that the user names.
 
 The check warns of training rows that contain a benchmark's problem. A `Task` is such a problem,
-reduced to its id, its prompt and its solutions by language. A suite is a public benchmark that
-haloforge supports, such as HumanEval. The bundled problems are the small starter set that comes
-with haloforge.
+reduced to its id, its prompt and its solutions by language.
 """
 
 from collections.abc import Iterable, Sequence

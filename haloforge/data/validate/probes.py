@@ -1,8 +1,7 @@
 """Generates probes and mutants, which are wrong programs that good tests must reject.
 
-A probe ignores its problem: it is empty, or gives the same result for every input. A mutant is the
-reference solution with one small change (DeMillo et al. 1978). Some mutants are still correct, so a
-single passing mutant proves nothing.
+A probe ignores its problem: it is empty, or gives the same result for every input. Some mutants are
+still correct, so a single passing mutant proves nothing.
 
 A problem's `reference` maps languages to correct solutions. Its judge gives the form of its tests.
 """

@@ -1,8 +1,8 @@
 """Checks that the reference solutions in a data set pass their problems' tests.
 
-Each row of the files is a problem, with at most one reference (a known correct solution) for each
-language. Rows are numbered across all files. Each reference is wrapped as a sample, the record of a
-model's completion, so that it is judged in the same way. A verdict is the result of that judging.
+Each row of the files is a problem, with at most one reference for each language. Rows are numbered
+across all files. Each reference is wrapped as a sample, the record of a model's completion, so that
+it is judged in the same way.
 
 From the outside in, `judge_references` chooses the rows, `judge_rows` reports their faults, and
 `judge_each` gets the verdicts.

@@ -1,11 +1,10 @@
 """Finds problems whose tests would reward a wrong program.
 
-Two kinds of wrong program are tried. A probe ignores the problem: it is empty or gives a constant
-result. A mutant is the reference solution with one small change.
+Two kinds of wrong program are tried: mutants, and probes, which are empty or give a constant
+result.
 
 This is a step of `data validate`. `files` holds the data set, and `found` has the results of the
 earlier steps by row number: `found.bad` marks the invalid rows, and `found.warn` adds a warning.
-The reference is a problem's known correct solution.
 """
 
 from collections.abc import Iterator, Sequence

@@ -1,9 +1,8 @@
 """Copies a Python project for its build, and keeps the files that the build adds to the sources.
 
-An environment is a stored folder with all that a project's tests need besides its sources. The
-sources stay out of it, because the tests must import them as the model has edited them. Its
-subfolder `PYTHON` holds installed libraries, and `GENERATED` holds built files that belong among
-the sources. A `Package` is a part of the project that can be installed.
+The sources stay out of an environment, because the tests must import them as the model has edited
+them. Its subfolder `PYTHON` holds installed libraries, and `GENERATED` holds built files that
+belong among the sources. A `Package` is a part of the project that can be installed.
 """
 
 import re

@@ -1,8 +1,7 @@
 """Builds the environments for tasks on real repositories, such as those of SWE-bench.
 
-An environment holds the libraries that a repository's tests need at one commit. Its recipe gives
-the Python version, the packages and the install commands. An environment's name is derived from its
-commit and recipe, so each is built only once.
+An environment's recipe gives the Python version, the packages and the install commands. Its name is
+derived from its commit and recipe, so each is built only once.
 """
 
 import re

@@ -4,8 +4,8 @@ A task is a SWE-bench-style row: a repository at a commit, tests, and a gold pat
 reference solution. It is ready if its tests pass with that patch and fail without it. A `Readiness`
 is the result of the check, and its `cause` is None for a ready task.
 
-An environment is a folder of installed dependencies. A `Build` describes how to make one, from a
-recipe and a commit. A `PlannedTask` has no build if its row names an existing environment.
+A `Build` describes how to make an environment, from a recipe and a commit. A `PlannedTask` has no
+build if its row names an existing environment.
 """
 
 import json

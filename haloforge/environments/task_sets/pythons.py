@@ -1,7 +1,7 @@
-"""Provides the Python version that a task needs. A task is an issue at one commit of a repository.
+"""Provides the Python version that a task needs.
 
-An interpreter that this module installs is stored as a snapshot, which is a cached folder that is
-named by a digest, so that verifiers on other nodes can fetch it.
+An interpreter that this module installs is stored as a snapshot, which is named by a digest, so
+that verifiers on other nodes can fetch it.
 """
 
 import platform

@@ -1,8 +1,8 @@
 """Samples partial rollouts, which continue across training cycles instead of ending with one.
 
-A cycle is one round of sampling and training, and a group is the samples of one problem. The vLLM
-engines sample groups ahead into a queue, and each cycle takes a fixed number of complete groups
-from it. Groups are numbered from 0, in the order in which a synchronous run would sample them.
+The vLLM engines sample groups ahead into a queue, and each cycle takes a fixed number of complete
+groups from it. Groups are numbered from 0, in the order in which a synchronous run would sample
+them.
 
 Version N of the policy is the result of cycle N. A group's deadline is the last cycle that may
 train on it before its oldest token is more than `max_staleness` cycles old.

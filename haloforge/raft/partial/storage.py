@@ -1,9 +1,8 @@
 """Stores the queue of partial rollouts on disk.
 
 With partial rollouts, sampling continues across training cycles, so a completion may have tokens
-from several versions of the policy. A version is the number of the cycle that trained it. A group
-is the samples of one problem. Groups are numbered, and wait in the queue until a cycle takes them
-for training.
+from several versions of the policy. A version is the number of the cycle that trained it. Groups
+are numbered, and wait in the queue until a cycle takes them for training.
 
 Samples are committed as they arrive to `queue/N`, where N is the next cycle to take groups. A cycle
 first records which groups it takes, and then copies their samples to its folder. Killing the run at

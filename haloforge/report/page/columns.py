@@ -1,9 +1,5 @@
 """Computes statistics of committed samples from the columns of their Parquet shards.
 
-A shard is one file of samples, and it is committed once it is completely stored. A sample is
-unscored if it could not be judged, either because of an infrastructure error (the sample is "lost")
-or because its problem's tests are broken (the problem is "at fault").
-
 Long texts are not read, except for the diagnostics of unscored samples. Shards are processed one at
 a time, so memory use does not grow with the number of samples. The code avoids pyarrow's
 `to_numpy`, scalars and arrays built from Python values. They make pyarrow import pandas, which

@@ -240,8 +240,7 @@ def _samples(
 ) -> list[ShownSample]:
     """Picks samples to show from the last cycles, or from benchmarks if no cycle has samples.
 
-    The repair attempts of the first chosen cycle or benchmark are added at the end. A repair is a
-    further attempt at a problem after a failure.
+    The repair attempts of the first chosen cycle or benchmark are added at the end.
     """
     last_cycles = [cycle for cycle in cycles if cycle.counts.samples][-_SHOWN_CYCLES:]
     chosen = {f"cycle {cycle.number}": cycle.counts for cycle in reversed(last_cycles)}

@@ -1,8 +1,7 @@
 """Plots of the samples' outcomes and rewards, and of their selection for training.
 
 A stage is a training cycle or a benchmark. `run.counted` maps each stage's name, such as `cycle 2`,
-to the `Counts` of its samples. A sample is "judged" or "scored" unless broken tests or an
-infrastructure error kept it from getting a reward.
+to the `Counts` of its samples.
 
 Each `Plot` has a chart, a sentence that sums it up (`finding`), and a table of its numbers. A
 function returns None if the run has nothing to plot. `svg.stacked` takes a width, a height, the
@@ -265,8 +264,8 @@ def selection(run: Run) -> Plot | None:
 
 
 def episodes(run: Run) -> Plot | None:
-    """Plots why the episodes of each cycle or benchmark ended, and lists how many turns they took.
-    An episode is a sample in which the model uses tools over several turns."""
+    """Plots why the episodes of each cycle or benchmark ended, and lists how many turns they
+    took."""
     episodes_by_stage = {}
     shown = {*of_cycles(run, run.counted), *_benchmarks_beside_cycles(run)}
     is_multi_turn = mapping(run.settings.get("rollout")).get("max_turns", 1) != 1

@@ -1,7 +1,6 @@
 """Picks a few samples to show in the report. Their code is only displayed, and is never run.
 
-A sample is a model's completion, and its verdict is the result of testing it. Both are stored in
-Parquet files called shards, in one folder for each training cycle or benchmark.
+Shards are stored in one folder for each training cycle or benchmark.
 
 A model wrote these texts, so they must be escaped. Pygments escapes the highlighted code, and the
 template escapes everything else.

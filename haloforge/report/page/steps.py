@@ -1,7 +1,6 @@
 """Plots the training curves of a run with short cycles, in which a cycle is one on-policy step.
 
-A cycle is one round of sampling and training. A short cycle samples only a batch of the problems,
-as in GRPO. Each cycle has a record of statistics, whose section `selection` describes its samples.
+Each cycle has a record of statistics, whose section `selection` describes its samples.
 """
 
 import math

@@ -7,8 +7,7 @@ the texts of one kind of warning, from these parts of a `Run`:
 - `scores` has the metrics on held-out problems after each training cycle. Cycle 0 is the start.
 - `counted` has the `Counts` of the judged samples in each benchmark and cycle, by name.
 
-A sample is lost if an infrastructure error kept it from being judged. A problem is at fault if its
-own tests are broken. `visible` escapes control characters in text from the run's files.
+`visible` escapes control characters in text from the run's files.
 """
 
 import re

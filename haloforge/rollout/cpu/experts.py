@@ -3,8 +3,7 @@
 vLLM packs the experts' weights for its CPU kernel only at the first load. After a reload, the
 kernel would misread the plain weights as packed ones.
 
-Packing rearranges the weights into the memory layout that the kernel reads. An engine is a vLLM
-instance, and it reloads its weights after training has changed them.
+Packing rearranges the weights into the memory layout that the kernel reads.
 """
 
 from typing import Any

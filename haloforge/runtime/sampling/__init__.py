@@ -12,10 +12,6 @@ completion is judged as soon as it is finished, while others are still being gen
 
 Selection and pass@k then read the shards.
 
-An episode is a conversation of several turns with tools. A short cycle samples only one batch of
-problems before it trains, and a long cycle samples them all. A partial rollout is a completion that
-is paused when the weights change, and continues under the new weights.
-
 Only some of this work uses Ray Data:
 
 - Single-turn completions from engines stream through Ray Data. In long cycles and benchmarks, their

@@ -1,8 +1,6 @@
 """Commits judged samples to a folder's shards, and prepares a folder for resuming.
 
-A sample is a stored completion, and its verdict is the result of compiling and testing it. Both are
-written to Parquet files, called shards. Once committed, they survive a crash and are not generated
-again. A sample is "lost" if an infrastructure error kept it from being judged.
+Committed samples survive a crash and are not generated again.
 
 Samples are stored in the same way whether they come from engines, from a server or from the
 problems' reference solutions.

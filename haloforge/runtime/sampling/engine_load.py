@@ -1,7 +1,6 @@
 """Measures how busy the engines are while they sample, and how well their prefix caches work.
 
-An engine is a vLLM instance. The load is stored for each cycle, which is one round of sampling and
-training, so that reports can plot it.
+The load is stored for each cycle, so that reports can plot it.
 """
 
 import time

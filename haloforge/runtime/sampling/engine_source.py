@@ -3,13 +3,10 @@
 Single-turn completions stream through Ray Data (`ray_data_pass.py`). Multi-turn episodes run inside
 verifier actors, which call the engines (`episodes.py`).
 
-Engines are vLLM instances, and verifiers are the actors that judge completions. A job describes
-the samples that a folder should hold. The base class `SampleSource` finds those that are missing
-(`PendingSamples`) and calls `_generate`. A pass is one attempt to generate some of them, and passes
-repeat until none is missing. A sample is committed once it is safely stored with its verdict.
+A job describes the samples that a folder should hold. The base class `SampleSource` finds those
+that are missing (`PendingSamples`) and calls `_generate`.
 
-A job may have a budget of tokens or time. A repair is a further attempt at a problem, whose prompt
-shows a failed completion and the feedback on it.
+A job may have a budget of tokens or time.
 """
 
 import time

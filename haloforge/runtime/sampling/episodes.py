@@ -1,7 +1,6 @@
 """Distributes multi-turn episodes over verifiers and engines.
 
-An episode is a conversation in which the model uses tools to solve a problem. It runs inside a
-verifier, a Ray actor with a sandbox, which asks the model for each reply and runs its tool calls.
+An episode runs inside a verifier, which asks the model for each reply and runs its tool calls.
 Episodes advance independently of each other, and each is committed (written to disk) as one sample
 when it has ended. Ray Data is not used.
 

@@ -1,8 +1,7 @@
 """Sends datasets of samples through the verifiers, and retries if a process or a node dies.
 
-Verifiers are Ray actors that judge completions in sandboxes, and a `Fleet` gives their number and
-resources. A pass is one execution of a dataset. A sample is committed once it is stored with its
-verdict, so a later pass needs to judge only the others. `title` names the stage in messages.
+A `Fleet` gives the number and resources of the verifiers. A later pass judges only the samples that
+are not committed yet. `title` names the stage in messages.
 """
 
 import re

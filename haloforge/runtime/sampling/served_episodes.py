@@ -1,9 +1,8 @@
 """Gets the replies of an episode from a server.
 
-An episode is a conversation in which the model uses tools over several turns. It is played in a
-verifier actor, but only the driver has the client for the server, so a relay actor passes each
-request on. `ServedEpisodePass` schedules the episodes on the driver, `ServedAgent` is sent to the
-verifiers, and it creates one `ServedChatModel` for each episode.
+An episode is played in a verifier actor, but only the driver has the client for the server, so a
+relay actor passes each request on. `ServedEpisodePass` schedules the episodes on the driver,
+`ServedAgent` is sent to the verifiers, and it creates one `ServedChatModel` for each episode.
 
 Each reply is logged. An episode that starts over therefore repeats only its commands, and no turn
 is paid for twice.

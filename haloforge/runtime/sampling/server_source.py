@@ -1,8 +1,7 @@
 """Gets samples from a model on an OpenAI-compatible server.
 
 `ModelServer` describes the server. `ServerSource` requests the samples that a folder lacks, has
-them judged, and commits them, which means that it stores them with their verdicts. A pass is one
-attempt to get all missing samples.
+them judged, and commits them.
 
 Two settings limit tokens: `answer_tokens` applies to one reply, and `max_tokens` is the budget for
 all requests together.

@@ -1,9 +1,5 @@
 """The base class of all sources of samples, such as vLLM engines or a server, and their job.
 
-A sample is one stored completion, and a request asks for one sample. To commit a sample is to
-write it durably to the job's folder, together with its verdict (the result of testing it). A
-pass is one attempt to generate all samples that are still missing.
-
 `SampleSource.fill` finds the samples that a folder lacks, and has a subclass generate them. The
 subclass hands them to `PendingSamples`, which commits them and repeats passes until none is
 missing.

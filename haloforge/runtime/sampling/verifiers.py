@@ -6,8 +6,7 @@ run with many short training cycles keeps its plain actors alive throughout, and
 called persistent.
 
 `session.fleet` gives the number and resources of the verifiers, and `session.observer` collects
-their metrics. A pass is one attempt to judge the remaining samples, and `title` names the stage in
-messages.
+their metrics.
 """
 
 import os

@@ -8,9 +8,9 @@ Calls become Python test code (`python_calls.py`). If a problem has a `signature
 judge `calls` instead, which compares results by the signature's types. `code_tests.py` has the
 forms of tests that are already Python code.
 
-A judge is a way to test a program. `stdio` compares what the program prints, `function` and
-`pytest` run Python test code, and `calls` calls a function in any language. `judge_fields` is the
-entry point, and chooses among them.
+The judge `stdio` compares what the program prints, `function` and `pytest` run Python test code,
+and `calls` calls a function in any language. `judge_fields` is the entry point, and chooses among
+them.
 
 `format_5.is_active()` is true while rows are read by the rules of release 0.5.0, so that a run of
 that release gets the same tests when it resumes. The forms that were added later are then not

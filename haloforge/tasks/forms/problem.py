@@ -1,8 +1,7 @@
 """Converts rows that use haloforge's field names to problems, in whatever form the data set stores
 the values.
 
-A row yields a problem, which is a prompt with tests, and if possible a conversation for SFT. Its
-`reference` is a known correct solution, and its judge is the class that runs its kind of tests. A
+A row yields a problem, which is a prompt with tests, and if possible a conversation for SFT. A
 `Row` is a dictionary whose `place` names its origin for error messages. Rows in the format of the
 RL library verl are converted here too.
 """

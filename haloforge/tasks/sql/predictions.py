@@ -1,8 +1,7 @@
 """Reads files of predicted queries for Spider and BIRD. As in their official evaluators, a
 prediction is matched to its question by its position.
 
-Spider and BIRD are text-to-SQL benchmarks. A "place" is a location for error messages, such as
-`predictions.txt, line 7`.
+Spider and BIRD are text-to-SQL benchmarks.
 """
 
 import json

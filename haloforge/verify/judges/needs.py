@@ -1,8 +1,7 @@
 """Recognises tests that need something the judge cannot provide, such as shared files or a missing
 library. The problem is then suspected, and `verify/faults.py` decides whether it is at fault.
 
-A judge is the code that runs a program against its tests. Python tests and their solution run in
-separate sandboxes, so they cannot see each other's files.
+Python tests and their solution run in separate sandboxes, so they cannot see each other's files.
 """
 
 import ast

@@ -136,8 +136,8 @@ class Judge(ABC):
         Raises InputError if the problem's language has no toolchain, and ResourceError if the
         toolchain is not installed.
 
-        A toolchain is a compiler or interpreter, which `verifier` selects by name. `places` has the
-        folders in which to find tools, and `files` has the languages that YAML files define.
+        `places` has the folders in which to find tools, and `files` has the languages that YAML
+        files define.
         """
         return None
 
@@ -166,6 +166,5 @@ class Judge(ABC):
 
 
 def with_prelude(code: str, problem: Problem, language: str | None) -> str:
-    """Returns the code with the problem's prelude before it, if the problem has one. A prelude is
-    code that every solution may rely on, such as imports."""
+    """Returns the code with the problem's prelude before it, if the problem has one."""
     return joined([problem.prelude, code], language or "") if problem.prelude else code

@@ -1,7 +1,6 @@
 """Wraps a custom verifier as a judge, which replaces the judge that a problem names.
 
-A judge is a way to test a program, and a custom verifier is the user's own class or command for
-that. `place` holds the sandbox and the settings with which programs run.
+`place` holds the sandbox and the settings with which programs run.
 """
 
 from dataclasses import dataclass

@@ -1,7 +1,6 @@
 """The judges that run one source file with the toolchain of its language.
 
-A judge is one way to test a program, and a toolchain is a compiler or interpreter with its
-commands. Before sampling, `check` and `toolchain` make sure that a problem can be judged. For each
+Before sampling, `check` and `toolchain` make sure that a problem can be judged. For each
 completion, `trial` gets the extracted code as `answer`, and returns a `Trial`. That holds a
 function that runs the tests, and the values on which its cached result depends.
 

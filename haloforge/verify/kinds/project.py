@@ -1,8 +1,6 @@
 """The judge that runs a project's own tests.
 
-A judge is one way to test the code that was extracted from a model's completion. Here that code
-fills in files, or one function, of an existing project. The reference is the problem's known
-correct solution.
+The extracted code fills in files, or one function, of an existing project.
 """
 
 import re

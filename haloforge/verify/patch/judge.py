@@ -3,8 +3,7 @@
 As in SWE-bench, a problem may list the tests that the fix must repair (`fail_to_pass`) and those
 that it must not break (`pass_to_pass`). The problem's `setup_patch` gives the project the state
 that the model sees, for example by adding a bug. Its `test_patch` and `hidden_files` add the hidden
-tests, and its reference is a known correct fix. Tests and their configuration are "protected": a
-completion's changes to them are undone.
+tests. Tests and their configuration are "protected": a completion's changes to them are undone.
 
 The base class `Project` runs the tests and detects forged passes, by making each test report a
 secret `token` when it reaches its end. It provides `_tree` (the project's files by path), `_runner`

@@ -7,8 +7,8 @@ their only run. With the others, a passing completion is run a second time, with
 with the token as their message. `docs/projects.md` lists the forgeries that remain possible.
 
 A runner is a test tool, such as pytest or `cargo test`. A `Tree` maps a project's paths to their
-contents. The reference is the problem's known correct solution, and the baseline is the set of
-tests that it passes. ProblemFaultError blames the problem instead of the completion.
+contents. The baseline is the set of tests that the reference passes. ProblemFaultError blames the
+problem instead of the completion.
 """
 
 import math

@@ -6,8 +6,7 @@ It proves that a pass is not forged (see `judge.py`). Some runners report it in 
 Others need a second run, in which each test fails with the token as its message.
 
 A `tree` maps a project's file paths to their contents, and `solution_files` are the paths that the
-model writes. A `place` holds the sandbox, the settings and the libraries with which tests run. A
-workspace is a sandbox in which an agent runs its own commands on the project.
+model writes. A `place` holds the sandbox, the settings and the libraries with which tests run.
 """
 
 import json

@@ -1,8 +1,7 @@
 """Counts a project's type errors with the TypeScript compiler of its environment.
 
 Most test runners strip TypeScript's types without checking them, so this is a separate step. The
-environment is the prepared set of libraries for the project. Its folder `NODE` holds the
-compiler.
+environment's folder `NODE` holds the compiler.
 """
 
 from pathlib import Path

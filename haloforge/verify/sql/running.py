@@ -1,6 +1,5 @@
 """Runs a query in a sandbox, on a problem's database and on variations of it.
 
-A variation is a small copy of the database with random rows, passed as the bytes of a SQLite file.
 Comparing results on variations exposes a wrong query that happens to be right on the real data.
 
 The sandbox runs the source of the module `query`, imported as `in_sandbox`. It reads the requests

@@ -4,10 +4,10 @@ A variation is a small database with the same schema and random rows. This follo
 of Zhong et al. (2020). The rows are generated in this process, and the reference query runs on them
 in the sandbox.
 
-The reference is the problem's known correct query, and a model's query must give the same result on
-every variation. `Filling` writes the random rows from the database's profile (its schema and a
-sample of its rows) and from `Conditions` (the values that the reference looks for). A result is
-blank if it has only zeros, empty strings and NULLs, as if no row had matched.
+A model's query must give the reference's result on every variation. `Filling` writes the random
+rows from the database's profile (its schema and a sample of its rows) and from `Conditions` (the
+values that the reference looks for). A result is blank if it has only zeros, empty strings and
+NULLs, as if no row had matched.
 """
 
 import sqlite3

@@ -2,7 +2,7 @@
 
 A run judges with the snapshots that it took at its start, so later edits do not affect it. A
 problem stores only the path of its snapshot. A node that lacks the snapshot fetches it once from a
-node that has it. An environment is a set of installed libraries that tested programs may import.
+node that has it.
 """
 
 import functools

@@ -1,9 +1,8 @@
 """Reads the language files that `verify.languages` names.
 
-A language file is a short YAML file of one of two kinds. With `fence`, it defines a new language
-and the commands that build and run it. With `extends`, it adds compiler flags or a check, such as a
-linter, to a known language. A tag is the word after a Markdown code block's opening backticks, and
-a toolchain is a compiler or interpreter.
+With `fence`, a language file defines a new language and the commands that build and run it. With
+`extends`, it adds compiler flags or a check, such as a linter, to a known language. A tag is the
+word after a Markdown code block's opening backticks.
 """
 
 from pathlib import Path

@@ -1,7 +1,6 @@
 """Judges samples on this machine's cores, without Ray.
 
-A sample is a row with a model's completion. A `Verifier` compiles and tests it, and returns a
-verdict, which is a row with the outcome and the reward.
+A `Verifier` takes a sample as a row, and returns its verdict as a row.
 """
 
 from collections.abc import Callable, Generator, Iterable

@@ -1,9 +1,8 @@
 """Runs verifiers as plain Ray actors, outside Ray Data.
 
-A pass is the judging of one set of samples, such as those of a training cycle. The actors of Ray
-Data end with each pass, and starting one takes as long as judging the samples of a short cycle,
-which covers only a batch of problems. Plain actors persist from pass to pass. They also judge the
-samples that do not flow through Ray Data, such as multi-turn episodes.
+The actors of Ray Data end with each pass, and starting one takes as long as judging the samples of
+a short cycle. Plain actors persist from pass to pass. They also judge the samples that do not flow
+through Ray Data, such as multi-turn episodes.
 
 `VerifierPool` starts the actors, each a `PersistentVerifierActor`, and returns them as `Verifiers`.
 `VerifierDispatch` distributes the jobs of one pass among them. `stage` is the unique id of a pass.

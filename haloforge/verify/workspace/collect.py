@@ -1,7 +1,6 @@
 """Prints, as JSON, the text files of a workspace that have changed since it was created.
 
-A workspace is a sandboxed copy of a project, in which a model runs commands. Its changed files are
-the model's solution, so build outputs and the like are skipped.
+A workspace's changed files are the model's solution, so build outputs and the like are skipped.
 
 Changes that cannot be returned, such as binary files, are listed by path. This script runs in the
 sandbox, so that the host never opens a file that a command has written. It is sent as source text,

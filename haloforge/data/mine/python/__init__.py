@@ -1,8 +1,7 @@
 """The parts of `data mine` that are specific to Python and pytest.
 
 Mining turns a project's tested functions into problems, in which a model writes a function's body
-or fixes a planted bug. A candidate is a function that may become a problem. Tracing runs the tests
-to learn which functions each of them calls.
+or fixes a planted bug. Tracing runs the tests to learn which functions each of them calls.
 
 Read `source.py` first, which finds the functions. `context.py` and `hints.py` supply material for
 prompts, and `mutating.py` makes bugs. `configuration.py` builds the test command, and `testing.py`
