@@ -50,6 +50,7 @@ def checked_cycles(cluster, run):
     return records
 
 
+@pytest.mark.timeout(1800)  # The first of its two jobs takes 14 minutes on two busy cores.
 def test_grpo_in_object_storage_loses_a_node_and_is_benchmarked(
     cluster, drafting_model, tmp_path, store
 ):

@@ -159,6 +159,8 @@ class SleepingLLM:
 
 
 def patch_engine(module):
+    from haloforge.rollout.vllm_arguments import VLLM_SHARE
+
     asked, asked_share = {}, []
 
     @around(module, "engine_arguments")
@@ -166,7 +168,7 @@ def patch_engine(module):
         asked.update(arguments(spec, on_cpu))
         assert not on_cpu and asked["tensor_parallel_size"] == len(gpus())
         cache_share = (spec.settings.kv_cache_gb or 0) / GPU_GB
-        asked_share[:] = [cache_share or asked.get("gpu_memory_utilization", module.VLLM_SHARE)]
+        asked_share[:] = [cache_share or asked.get("gpu_memory_utilization", VLLM_SHARE)]
         allocate("engine", *asked_share)
         module.prepare_process(spec.cores[:1])
         os.environ["VLLM_CPU_OMP_THREADS_BIND"] = "nobind"  # all nodes share the same cores
