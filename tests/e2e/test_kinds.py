@@ -83,6 +83,7 @@ def runs(inputs, problems, forks):
         "raft": {"objective": "grpo", "cycles": 2, "problems_per_cycle": len(CASES)},
         "raft.prompts": str(inputs / "all.jsonl"),
         "raft.samples_per_prompt": SAMPLES,
+        "raft.allow_weak_tests": True,  # These are among the kinds.
         "benchmark": {
             "prompts": str(inputs / "served.jsonl"),
             "samples": 2,
