@@ -226,7 +226,8 @@ class Harness:
         """Returns the names under which a solution may define the function. The conventional name
         comes first."""
         name = signature.name
-        others = (name, snake_case(name), camel_case(name), pascal_case(name))
+        as_in_multipl_e = name.title().replace("_", "")  # Its C# has `Digitsum` for `digitSum`.
+        others = (name, snake_case(name), camel_case(name), pascal_case(name), as_in_multipl_e)
         return [*dict.fromkeys((self.function_name(signature), *others))]
 
     def type_name(self, type_: Type) -> str:

@@ -31,6 +31,10 @@ CSHARP_TOTAL = "public static long Total(List<long> numbers) { return numbers.Su
 CPP_TOTAL = "long total(std::vector<long> a) { return std::accumulate(a.begin(), a.end(), 0L); }"
 
 RIGHT = {
+    "csharp named as in MultiPL-E": (
+        ("def digitSum(n: int) -> int", [([12], 3), ([5], 5)]),
+        "class Problem { public static long Digitsum(long n) { return n / 10 + n % 10; } }",
+    ),
     "rust borrows": (SHOUT, "fn shout(text: &str) -> String { text.to_uppercase() }"),
     "rust slice": (TOTAL, "fn total(all: &mut [u8]) -> usize { all.iter().sum::<u8>().into() }"),
     "rust generic": (
