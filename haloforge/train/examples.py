@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from itertools import chain, islice
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
@@ -31,9 +31,6 @@ from haloforge.train.record import (
     TrainingRow,
     typed_row,
 )
-
-if TYPE_CHECKING:
-    pass
 
 _CHUNK_ROWS = 1000  # Each Ray task encodes this many rows.
 _Chunk = list[tuple[int, TrainingRow | dict[str, Any]]]
