@@ -303,9 +303,7 @@ def benchmark(
         session_without_training(session_settings, local) as session,
     ):
         folder = run_folder(str(output)) if output else None
-        # A benchmark that has already begun keeps the default model that it began with.
-        session.resumes = None if fresh else begun_in(folder)
-        policy = policy_to_measure(session, None)
+        policy = policy_to_measure(session, None, resumes=None if fresh else begun_in(folder))
         folder = folder or default_output(policy)
         if not local:  # A served model needs no lengths, because its server sets the limits.
             from haloforge.stages.data_lengths import Work  # This import loads torch.

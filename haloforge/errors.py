@@ -13,9 +13,23 @@ It raises RecursionError or MemoryError for code that is nested too deeply.
 
 
 class HaloforgeError(Exception):
-    """The base class of errors that the command line shows as one line, without a traceback."""
+    """The base class of errors that the command line shows as one line, without a traceback. That
+    line is `place: reason; advice`, where the place is a file's line or a setting, for example."""
 
     exit_code = 1
+
+    def __init__(self, reason: str = "", *, place: str = "", advice: str = "") -> None:
+        super().__init__(reason)
+        self.reason = reason
+        self.place = place
+        self.advice = advice
+
+    def __str__(self) -> str:
+        return f"{self.place}: {self.without_place}" if self.place else self.without_place
+
+    @property
+    def without_place(self) -> str:
+        return f"{self.reason}; {self.advice}" if self.advice else self.reason
 
 
 class InputError(HaloforgeError):
@@ -41,6 +55,10 @@ class InfraError(HaloforgeError):
     """
 
     exit_code = 4
+
+
+class ProcessDiedError(InfraError):
+    """A node or one of Ray's processes died. Committed samples are not lost."""
 
 
 class AllSolvedError(HaloforgeError):

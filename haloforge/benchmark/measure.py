@@ -361,8 +361,7 @@ def benchmark_all(
     order = sorted(named, key=lambda name: bases.index(named[name].base.digest))
     # If any of the benchmarks has begun, all of them read their problems as that one did.
     begun = next((folder for folder in folders.values() if stored_problems_digest(folder)), None)
-    # The engines must start with room for the largest LoRA adapter.
-    session.expected_rank = max(policy.lora_rank for policy in policies)
+    session.engines.expect(policies)
     results = {
         name: benchmark(session, named[name], folders[name], fresh, settings, like=begun)
         for name in order

@@ -6,6 +6,7 @@ the benchmark's sampling settings, unless the user overrides them in the `genera
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from pathlib import Path
 
 from haloforge.benchmark.results import MeasureSettings
 from haloforge.config import Settings
@@ -32,13 +33,13 @@ class ServedPolicy(Policy):
     """The token limit that the service's models need to reason, if the user has set no limit."""
 
 
-def policy_to_measure(session: Session, name: str | None) -> Policy:
+def policy_to_measure(session: Session, name: str | None, resumes: Path | None = None) -> Policy:
     """Returns the model to benchmark. `name` is a model's name or a server's address, and defaults
     to the setting `model`. Raises InputError if the name cannot be resolved."""
     settings = session.settings
     address = name or settings.model or ""
     if not is_served(address):
-        return session.policy(name)
+        return session.policy(name, resumes)
     server = ModelServer.at(
         address, settings.benchmark.served_model, "--served-model", settings.generate
     )
@@ -76,10 +77,12 @@ def with_server_defaults(
     return settings.model_copy(update={"generate": generate.model_copy(update=defaults)})
 
 
-def policies_to_measure(session: Session, names: Sequence[str | None]) -> list[Policy]:
+def policies_to_measure(
+    session: Session, names: Sequence[str | None], resumes: Path | None = None
+) -> list[Policy]:
     """Returns the models to benchmark. A run that stands for the model that it began with is left
     out if that model is named too."""
-    policies = [policy_to_measure(session, name) for name in names]
+    policies = [policy_to_measure(session, name, resumes) for name in names]
     unimproved = [bool(name and run_model(name).start_of) for name in names]
     known = {each.digest for each, is_run in zip(policies, unimproved, strict=True) if not is_run}
     kept = []

@@ -270,9 +270,8 @@ def _measure(
     output_root = run_folder(output, of_benchmarks=has_subfolders) if output else None
     # The shared engines need a context that is long enough for every suite.
     with session_without_training(with_long_context(settings, by_suite.values()), local) as session:
-        # A resumed benchmark must keep the default model that it began with.
-        session.resumes = None if fresh else begun_in(output_root, next(iter(by_suite)))
-        policies = policies_to_measure(session, models or [None])
+        begun = None if fresh else begun_in(output_root, next(iter(by_suite)))
+        policies = policies_to_measure(session, models or [None], begun)
         folders_by_suite = {
             suite: output_folders(policies, output_root, suite) for suite in by_suite
         }

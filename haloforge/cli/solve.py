@@ -74,7 +74,7 @@ def solve_command(
     with session_without_training(settings, local=is_served(settings.model)) as session:
         policy = policy_to_measure(session, settings.model)
         # This chooses a tool-call format and a context length that suit the model.
-        session.settings = solve.with_agent_defaults(settings, policy)
+        session.use_settings(solve.with_agent_defaults(settings, policy))
         try:
             best = solve.Solver(session, policy, problem, test_command).best_of(samples)
         # The usual Ctrl-C message says that the command can resume, but `solve` cannot.

@@ -24,7 +24,7 @@ from haloforge.rollout.pool import call
 from haloforge.rollout.settings import Sampling
 from haloforge.runtime.memory import gpu_memory_gb
 from haloforge.runtime.nvidia_driver import GB, ask_driver
-from haloforge.runtime.policy_update import update_policy
+from haloforge.runtime.policy_update import PolicyUpdate, train_policy
 from haloforge.runtime.session import Session
 from haloforge.schema import Message
 from haloforge.tasks.chat import render_prompt
@@ -71,7 +71,7 @@ def _start_engines(steps: Steps, session: Session, policy: Policy) -> None:
     """Starts the engines, and compares their GPU memory with the estimate of `halo-forge plan`."""
     before = _gpu_used_gb()
     with steps.step("engines start") as notes:
-        pool = session.engines(policy)
+        pool = session.engines.load(policy)
         notes.append(f"{len(pool.engines)} x {pool.kind}")
     if not session.placement.gpus_per_engine:
         return
@@ -84,7 +84,7 @@ def _start_engines(steps: Steps, session: Session, policy: Policy) -> None:
         notes.append(f"{used:.1f} GB of a GPU used, {estimated:.1f} estimated")
         require(used < estimated, "the engines use more memory than was estimated")
         if session.placement.engines_sleep:
-            session.sleep_engines()
+            session.engines.sleep()
             asleep = _gpu_used_gb() - before
             notes.append(f"{asleep:.1f} GB used while the engines sleep")
             # Sleeping must free more memory than the KV cache alone takes.
@@ -97,7 +97,7 @@ def _start_engines(steps: Steps, session: Session, policy: Policy) -> None:
 def _cycle(steps: Steps, session: Session, policy: Policy, number: int, target: Path) -> Policy:
     """Runs one cycle, saves the trained policy in the folder `target`, and returns that policy."""
     with steps.step(f"policy {number}") as notes:
-        pool = session.engines(policy)
+        pool = session.engines.load(policy)
         notes.append(f"the engines have {Path(policy.name).name}")
     tokenizer = session.tokenizer(policy.base)
     prompts: list[list[Message]] = [
@@ -133,9 +133,15 @@ def _cycle(steps: Steps, session: Session, policy: Policy, number: int, target: 
         )
     with steps.step(f"training {number}") as notes:
         settings = session.settings.train
-        trained = update_policy(
-            session, policy, rows, target, settings, stage="doctor", lineage=target.name
+        update = PolicyUpdate(
+            policy=policy,
+            rows=rows,
+            target=target,
+            settings=settings,
+            stage="doctor",
+            lineage=target.name,
         )
+        trained = train_policy(session, update)
         assert trained.folder is not None
         training = read_info(trained.folder).training
         first_loss = training["loss_first"]

@@ -17,8 +17,7 @@ from haloforge.model.policy import Policy
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.pool import call
 from haloforge.rollout.settings import Sampling
-from haloforge.runtime.persistent_workers import keep_workers_alive
-from haloforge.runtime.policy_update import update_policy
+from haloforge.runtime.policy_update import PolicyUpdate, train_policy
 from haloforge.runtime.session import Session
 from haloforge.train.probe import probe_tokens
 from haloforge.train.record import TokenRecord
@@ -37,9 +36,9 @@ def prove_short_cycles(settings: Settings) -> list[Finding]:
         folder = Path(stack.enter_context(TemporaryDirectory(prefix="haloforge-doctor-")))
         with steps.step("engines start") as notes:
             session = stack.enter_context(Session(settings.model_copy(update={"raft": raft})))
-            stack.enter_context(keep_workers_alive(session, samples=1))
-            policy = session.policy(None)  # This is the model that the settings name.
-            pool = session.engines(policy)
+            stack.enter_context(session.trainers.persistent())
+            policy = session.policy(None)
+            pool = session.engines.load(policy)
             # This lets the engines generate. `version` counts the training steps behind the policy.
             pool.resume(version=0)
             notes.append(f"{len(pool.engines)} x {pool.kind}")
@@ -55,7 +54,7 @@ def _cycle(steps: Steps, session: Session, policy: Policy, number: int, target: 
     """
     prompt_ids = probe_tokens(session.tokenizer(policy.base))
     with steps.step(f"interruption {number}") as notes:
-        pool = session.engines(policy)
+        pool = session.engines.load(policy)
         requests = [
             each.generate.remote(Prompt(prompt_ids), _SAMPLING, policy=None)
             for each in pool.engines
@@ -68,17 +67,24 @@ def _cycle(steps: Steps, session: Session, policy: Policy, number: int, target: 
         row = TokenRecord((prompt_ids * length)[:length], mask=[False] + [True] * (length - 1))
         rows = [row] * session.placement.trainers
         one_step = session.settings.train.model_copy(update={"epochs": 1, "batch_size": len(rows)})
-        trained = update_policy(session, policy, rows, target, one_step, "doctor", target.name)
+        update = PolicyUpdate(
+            policy=policy,
+            rows=rows,
+            target=target,
+            settings=one_step,
+            stage="doctor",
+            lineage=target.name,
+        )
+        trained = train_policy(session, update)
         notes.append(f"each trainer made a step on {length:,} tokens")
     with steps.step(f"engines continue {number}") as notes:
         # Asking for engines loads the new policy. Another pool would mean that they were restarted.
-        require(session.engines(trained) is pool, "the engines had to be restarted after training")
+        require(
+            session.engines.load(trained) is pool, "the engines had to be restarted after training"
+        )
         pool.resume(version=number)
         replies = call(requests, "an engine did not answer")
         notes.append(f"{sum(each['num_tokens'] for each in replies)} tokens")
-        assert session.trainer_pool is not None
-        trainers_survived = (
-            session.trainer_pool.is_running or not session.placement.trainers_persist
-        )
+        trainers_survived = session.trainers.are_running or not session.placement.trainers_persist
         require(trainers_survived, "the trainers had to be stopped to free memory for the engines")
     return trained

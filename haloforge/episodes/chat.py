@@ -43,12 +43,11 @@ class ChatModel(Protocol):
         wrote."""
 
 
-@dataclass
+@dataclass(frozen=True)
 class EpisodeJob:
     """One episode to run."""
 
-    sample: dict[str, Any]
-    """The fields of the episode's sample that are known in advance."""
+    sample_id: str
     opening: Frame | None = None
     """The text that the chat template writes around the prompt. It is None for a served model,
     because the server applies its own template."""
@@ -56,8 +55,6 @@ class EpisodeJob:
     """The index of the engine that gets the episode's first request."""
     seed: str | None = None
     """The seed for sampling the episode's replies, or None for unseeded sampling."""
-    attempts: int = 0
-    """The number of times that this job has been sent to a verifier."""
 
 
 class ChatAgent(Protocol):

@@ -58,12 +58,11 @@ class EngineChatModel:
         # All turns go to the engine with the index `job.engine`, unless it dies. Without a
         # `policy`, they are sampled from whichever policy that engine has loaded.
         self._dispatch = TurnDispatch(
-            agent.engines,
+            [*agent.engines[job.engine :], *agent.engines[: job.engine]],
             policy=None if agent.is_partial else agent.policy,
             sampling=agent.sampling,
             restart_timeout_s=agent.restart_timeout_s,
             prompt_of=attrgetter("prompt"),
-            first=job.engine,
         )
 
     def reply(self, messages: list[Message]) -> ChatReply | None:

@@ -1,4 +1,4 @@
-"""Runs an episode in a verifier's thread, and judges it.
+"""Runs an episode in a verifier's thread.
 
 `Episode` holds the conversation and runs the tools. A `ChatModel` writes the replies, using an
 engine or a server, and a `ChatAgent` creates one for each episode.
@@ -7,13 +7,14 @@ engine or a server, and a `ChatAgent` creates one for each episode.
 from collections.abc import Callable
 from contextlib import closing
 from itertools import count
-from typing import Any, NamedTuple
+from typing import Any
 
 from haloforge.episodes.chat import ChatAgent, ChatModel, EpisodeJob, NoReplyError
 from haloforge.episodes.episode import ATTEMPTS, BrokenEnvironmentError, Episode
-from haloforge.schema import Message
+from haloforge.schema import Message, Problem
 from haloforge.schema.sample import EndReason
-from haloforge.verify.workers.stage import VerifierActor
+from haloforge.verify.verifier import Verifier
+from haloforge.verify.workers.queue import Played
 
 # These are the sample's fields for an episode in which every attempt failed.
 _FAILED_EPISODE_FIELDS = {
@@ -22,19 +23,6 @@ _FAILED_EPISODE_FIELDS = {
     "num_turns": 0,
     "end_reason": EndReason.INFRA_ERROR.value,
 }
-
-
-class EpisodeResult(NamedTuple):
-    """A finished episode: the fields of its sample and of its verdict."""
-
-    sample: dict[str, Any]
-    verdict: dict[str, Any]
-    work: dict[str, Any]
-    """The metrics of the verifier that ran the episode."""
-    engine: int
-    """The index of the engine to which the episode was assigned."""
-    context_tokens: int = 0
-    """The number of tokens in the conversation, up to the end of the last reply."""
 
 
 def play(
@@ -57,26 +45,20 @@ def play(
     return model.sample_fields() | episode.finish()
 
 
-def play_and_judge(actor: VerifierActor, agent: ChatAgent, job: EpisodeJob) -> EpisodeResult | None:
-    """Runs an episode and judges its result. The episode starts over if its environment fails, up
-    to `ATTEMPTS` times in all. Returns None if a request to the model failed."""
-    verifier = actor.verifier
-    problem = verifier.problem_of(job.sample)
-    # `job.attempts` includes this attempt, and earlier ones whose verifier died. If those have used
-    # up the limit, the loop does not run and this reason is reported.
-    reason = f"this episode was tried {ATTEMPTS} times, and each time its verifier process died"
-    for _ in range(job.attempts, ATTEMPTS + 1):
+def play_until_done(
+    agent: ChatAgent, job: EpisodeJob, verifier: Verifier, problem: Problem, first_attempt: int
+) -> Played | None:
+    """Runs an episode, which starts over if its environment fails, up to attempt number `ATTEMPTS`.
+    Returns None if a request to the model failed."""
+    # If the earlier attempts have used up the limit, the loop does not run.
+    failure = f"this episode was tried {ATTEMPTS} times, and each time its verifier process died"
+    for _ in range(first_attempt, ATTEMPTS + 1):
         model = agent.chat_model(job)
         try:
             with closing(Episode(problem, verifier, agent.setup)) as episode:
-                sample = job.sample | play(episode, model)
-            verdict = actor.judge(sample)
-            return EpisodeResult(sample, verdict, actor.work(), job.engine, model.context_tokens)
+                return Played(play(episode, model), model.context_tokens)
         except BrokenEnvironmentError as error:
-            reason = str(error)
+            failure = str(error)
         except NoReplyError:
             return None
-    # All attempts have failed. `give_up` returns the verdict `infra_error`, which does not count
-    # against the model.
-    sample = job.sample | agent.chat_model(job).sample_fields() | _FAILED_EPISODE_FIELDS
-    return EpisodeResult(sample, verifier.give_up(sample, reason), actor.work(), job.engine)
+    return Played(agent.chat_model(job).sample_fields() | _FAILED_EPISODE_FIELDS, failure=failure)

@@ -14,19 +14,12 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from haloforge.schema import UNSCORED
+from haloforge.verify.workers.queue import Work
 
 _MAX_ENGINES = 16
 ENGINE = "engine"
 VERIFIER = "verifier"
 TRAINER = "trainer"
-
-
-@dataclass
-class _VerifierTotals:
-    """The cumulative counters that a verifier process last reported."""
-
-    busy_s: float = 0.0
-    cache_hits: int = 0
 
 
 @dataclass
@@ -74,14 +67,15 @@ class Activity:
         self._lock = threading.Lock()
         self._current = Interval(time.monotonic())
         self._engines: dict[str, _EngineTotals] = {}
+        self._verifiers: dict[str, dict[int, Work]] = {}
+        """The latest totals of each verifier, by actor and then by process."""
         self.begin()
 
     def begin(self) -> None:
         """Starts a new phase of the run, such as sampling or training. The phase has no verifiers
         or trainers yet, and no sample is waiting for a verdict."""
         with self._lock:
-            # The verifiers' counters are keyed by actor, and then by process id.
-            self._verifiers: dict[str, dict[int, _VerifierTotals]] = {}
+            self._working: set[str] = set()
             self._awaiting_verdict = 0
             self._pool_size = 0
             self._num_trainers = 0
@@ -102,24 +96,20 @@ class Activity:
                 interval.rewards[round(reward, 3)] += 1
             self._awaiting_verdict -= 1
 
-    def record_verifier_totals(self, counters: Mapping[str, Any]) -> None:
-        """Records the cumulative counters of a verifier process.
-
-        They hold the `actor`'s name, its `process` id, and its totals `busy_s` and `cache_hits`.
-        """
+    def verifier_worked(self, work: Work) -> None:
         with self._lock:
-            processes = self._verifiers.setdefault(counters["actor"], {})
-            was_restarted = bool(processes) and counters["process"] not in processes
+            self._working.add(work.actor)
+            processes = self._verifiers.setdefault(work.actor, {})
+            was_restarted = bool(processes) and work.process not in processes
             self._current.restarts[VERIFIER] += int(was_restarted)
             # Reports arrive in any order, even from a process that has since been replaced. A total
             # that is lower than the recorded total is outdated, and is ignored.
-            totals = processes.setdefault(counters["process"], _VerifierTotals())
-            busy_s = max(totals.busy_s, counters["busy_s"])
-            cache_hits = max(totals.cache_hits, counters["cache_hits"])
-            self._current.verifying_s += busy_s - totals.busy_s
-            self._current.cached += cache_hits - totals.cache_hits
-            totals.busy_s = busy_s
-            totals.cache_hits = cache_hits
+            last = processes.get(work.process) or work._replace(busy_s=0, cache_hits=0)
+            busy_s = max(last.busy_s, work.busy_s)
+            cache_hits = max(last.cache_hits, work.cache_hits)
+            self._current.verifying_s += busy_s - last.busy_s
+            self._current.cached += cache_hits - last.cache_hits
+            processes[work.process] = work._replace(busy_s=busy_s, cache_hits=cache_hits)
 
     def generated(self, facts: Mapping[str, Mapping[str, Any]]) -> None:
         """Records the load of the engines. `facts` maps each engine's name to its counters."""
@@ -162,11 +152,10 @@ class Activity:
             self._last_step_s = took
             self._credited_s = 0.0
 
-    def new_verifier_pool(self, number: int) -> None:
-        """Records that a new pool of at least `number` verifiers replaces the old pool, and that no
-        sample is waiting for it yet."""
+    def verifiers(self, number: int) -> None:
+        """Records that `number` verifiers begin a stage, and that no sample is waiting yet."""
         with self._lock:
-            self._verifiers = {}
+            self._working = set()
             self._awaiting_verdict = 0
             self._pool_size = number
 
@@ -189,9 +178,9 @@ class Activity:
             seconds = max(at - interval.began, 1e-3)
             verifiers = None
             trainers = None
-            if self._verifiers or self._pool_size:
+            if self._working or self._pool_size:
                 verifiers = {
-                    "actors": max(self._pool_size, len(self._verifiers)),
+                    "actors": max(self._pool_size, len(self._working)),
                     # `busy` is the mean number of working verifiers. It may exceed `actors` when a
                     # slow group of samples ends. The HTML report moves the excess back in time.
                     "busy": round(interval.verifying_s / seconds, 3),

@@ -34,6 +34,7 @@ from haloforge.schema import UNSCORED, Outcome, num_scored
 from haloforge.store import layout
 from haloforge.store.remote import displayed_location, upload_logs_if_remote
 from haloforge.train.metrics import PLOTTED_METRICS
+from haloforge.verify.workers.queue import Work
 
 if TYPE_CHECKING:
     from haloforge.benchmark.passk import Estimate
@@ -192,14 +193,12 @@ class Observer:
             name = f"{sample['problem_id']} {sample['index']}"
             LOGGER.debug("%s: %s, %g", name, outcome, verdict["reward"], extra=extra)
 
-    def record_verifier_totals(self, counters: Mapping[str, Any] | None) -> None:
-        """Records the totals that a verifier reported: its busy seconds and its cache hits."""
-        if counters is not None and self._run is not None:
-            self._activity.record_verifier_totals(counters)
+    def verifier_worked(self, work: Work) -> None:
+        self._activity.verifier_worked(work)
 
     def verifiers(self, number: int) -> None:
-        """Records that a new pool of at least `number` verifiers replaces the previous pool."""
-        self._activity.new_verifier_pool(number)
+        """Records the number of verifiers with which a stage begins."""
+        self._activity.verifiers(number)
 
     def trainers(self, number: int) -> None:
         """Records the number of training workers in this phase."""

@@ -26,7 +26,6 @@ from haloforge.raft.reporting import report_step
 from haloforge.raft.sampler import CycleSampler
 from haloforge.raft.statistics import Statistics
 from haloforge.raft.teacher_checks import compare_teacher
-from haloforge.runtime.persistent_workers import keep_workers_alive, warm_trainers
 from haloforge.runtime.policy_update import is_trained
 from haloforge.store.layout import CycleFolder, RunFolder
 from haloforge.store.shards import sampled_by
@@ -39,7 +38,7 @@ def running(run: RunContext, start: Policy) -> Iterator["ActiveRun"]:
     Yields the `ActiveRun`."""
     session = run.session
     config = session.settings.model_dump(mode="json")
-    with session.observer.run(run.output, "raft", config), warm_trainers(session):
+    with session.observer.run(run.output, "raft", config), session.trainers.warm(session.private):
         active = ActiveRun(run, start)
         if run.config.teacher:
             with session.observer.phase("teacher"):
@@ -50,7 +49,7 @@ def running(run: RunContext, start: Policy) -> Iterator["ActiveRun"]:
         _check_partial_credit(run)
         with (
             closing(active.statistics),
-            keep_workers_alive(session, run.samples_in_cycle),
+            session.trainers.persistent(),
             session.report.briefly(run.schedule.is_short),
         ):
             yield active

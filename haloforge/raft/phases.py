@@ -37,7 +37,6 @@ from haloforge.raft.teacher_completions import teacher_rows
 from haloforge.raft.training_set import TrainingSet
 from haloforge.rollout.pool import call
 from haloforge.runtime.optimizer_state import is_due
-from haloforge.runtime.persistent_workers import make_room_for_trainers
 from haloforge.runtime.policy_update import PolicyUpdate, train_policy
 from haloforge.runtime.sampling.engine_load import EngineLoad
 from haloforge.runtime.sampling.engine_source import remaining_budget
@@ -94,7 +93,7 @@ class TrainingCycle:
         if selection.rows < self.run.config.min_samples:
             record_skipped(self.folder, policy, self._facts(selection))
             return
-        make_room_for_trainers(self.run.session)
+        self.run.session.free_cpus_for_trainers()
         self._ensure_optimizer_state()
         # With `raft.overlap`, the engines sample the next cycle while this block trains.
         with self._cycle_sampler.ahead(policy, self.number + 1):
@@ -155,7 +154,7 @@ class TrainingCycle:
         saved_at = (folder / INFO_FILE).stat().st_mtime
         if saved_at <= self.began_at:
             return
-        first_token_at = self.run.session.first_token_at(self._sampling_policy)
+        first_token_at = self.run.session.engines.first_token_at(self._sampling_policy)
         if first_token_at is not None:
             self._clock.note("saved_to_first_token", first_token_at - saved_at)
 
@@ -241,7 +240,7 @@ class TrainingCycle:
     def _ensure_optimizer_state(self) -> None:
         """Waits until the optimizer's state of the last trained cycle is saved. If that state was
         lost, repeats the cycle's training to compute it again."""
-        pool = self.run.session.trainer_pool
+        pool = self.run.session.trainers.pool
         if pool:
             pool.finish_saving()
         last = self._last_trained_before(self.number)

@@ -6,7 +6,7 @@ same engine if it has room, so that the prefix is computed only once.
 
 import time
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from typing import Any, Generic, NamedTuple, TypeVar
 
 import ray
@@ -15,7 +15,6 @@ from ray.exceptions import ObjectLostError
 
 from haloforge.errors import InfraError, first_line
 from haloforge.model.policy import Policy
-from haloforge.rollout.budget import Budget
 from haloforge.rollout.engine import ENGINE_DIED, Prompt, Turn
 from haloforge.rollout.settings import Sampling
 
@@ -67,8 +66,7 @@ class Dispatch(Generic[Row]):
     """Sends requests to engines and collects their completions.
 
     An engine that died gets no requests until it has restarted. Ties between equally busy engines
-    are broken in order, starting at `engines[first]`, so that concurrent dispatches can start with
-    different engines.
+    are broken in their order.
 
     A row is the caller's description of one request, and `prompt_of` returns its prompt. `policy`
     is the model to sample from. It is None for partial rollouts, which are completions that are
@@ -82,10 +80,9 @@ class Dispatch(Generic[Row]):
         sampling: Sampling,
         restart_timeout_s: float,
         prompt_of: Callable[[Row], Prompt],
-        first: int = 0,
     ) -> None:
         self._prompt_of = prompt_of
-        self._engines = [*engines[first:], *engines[:first]]
+        self._engines = engines
         self._policy = policy
         self._sampling = sampling
         self._restart_timeout_s = restart_timeout_s
@@ -99,58 +96,23 @@ class Dispatch(Generic[Row]):
         self._restarting: dict[ray.ObjectRef, int] = {}
         self._restart_error = ""
 
-    def results(
-        self,
-        rows: Iterable[Row],
-        window: int,
-        budget: Budget | None = None,
-        patience_s: float | None = None,
-    ) -> Iterator[list[tuple[Row, dict[str, Any]]]]:
-        """Yields lists of (row, result) pairs for requests that finished together. At most `window`
-        requests are in flight. If none finishes within `patience_s` seconds, the list is empty.
-
-        Generated tokens are subtracted from `budget`. Only as many requests are in flight as the
-        budget is likely to cover, and none is sent once it is used up.
-
-        Raises InfraError if no engine is left or none restarts in time. Errors of an engine's
-        `generate` are raised too.
-        """
-        waiting = deque(rows)
-        # The mean length of a completion is estimated from these two totals. They start with one
-        # completion of the maximum length.
-        total_tokens = self._sampling.max_total_tokens
-        num_completions = 1
-        max_in_flight = float(window)
-        while waiting or self._sent:
-            if budget is not None:
-                affordable_completions = budget.tokens * num_completions / total_tokens
-                max_in_flight = min(window, affordable_completions)
-                if budget.used_up:
-                    waiting.clear()
-                    if not self._sent:
-                        return
-            finished = self.advance(waiting, max_in_flight, patience_s)
-            for _, result in finished:
-                num_completions += 1
-                total_tokens += result["num_tokens"]
-                if budget is not None:
-                    budget.tokens -= result["num_tokens"]
-            if finished or patience_s is not None:
-                yield finished
-
     @property
     def num_in_flight(self) -> int:
         return len(self._sent)
 
     def advance(
-        self, waiting: deque[Row], window: float, patience_s: float | None
+        self, waiting: deque[Row], window: float, timeout_s: float
     ) -> list[tuple[Row, dict[str, Any]]]:
-        """Sends rows from `waiting` until `window` requests are in flight, waits once, and returns
-        the finished (row, result) pairs. A row whose engine has died is put back into `waiting`."""
+        """Sends rows from `waiting` until `window` requests are in flight, and returns the rows
+        that finish within `timeout_s` seconds with their results.
+
+        A row whose engine has died is put back into `waiting`. Raises InfraError if no engine is
+        left or none restarts in time, and the errors of an engine's `generate`.
+        """
         while waiting and self._alive and len(self._sent) < window:
             self._send(waiting.popleft())
         finished = []
-        for reference in self._wait(patience_s):
+        for reference in self._wait(timeout_s):
             if reference in self._restarting:
                 self._finish_restart(self._restarting.pop(reference), reference)
                 continue
@@ -201,23 +163,19 @@ class Dispatch(Generic[Row]):
     def _request(self, engine: ActorHandle, row: Row, prompt: Prompt) -> Any:
         return engine.generate.remote(prompt, self._sampling, self._policy)
 
-    def _wait(self, patience_s: float | None) -> list[ray.ObjectRef]:
-        """Waits for at most `patience_s` seconds until a request finishes or a restart succeeds or
-        fails. Returns the references of all calls that have ended by then."""
-        timeout = patience_s
-        is_stalled = not self._alive and not self._sent
-        if is_stalled:
-            waited = time.monotonic() - self._last_death_at
-            timeout = max(0.0, self._restart_timeout_s - waited)
-        pending = [*self._sent, *self._restarting]
-        ended, _ = ray.wait(pending, num_returns=1, timeout=timeout)
-        if is_stalled and not ended:
+    def _wait(self, timeout_s: float) -> list[ray.ObjectRef]:
+        """Waits until all requests in flight have ended, but at most `timeout_s` seconds. Returns
+        the calls that have ended, including restarts."""
+        restarted, _ = ray.wait([*self._restarting], timeout=0 if self._alive else timeout_s)
+        waited_s = time.monotonic() - self._last_death_at
+        if not (self._alive or restarted) and waited_s > self._restart_timeout_s:
             raise InfraError(
                 f"all engines died, and no engine came back within {self._restart_timeout_s:g} s "
                 "(rollout.start_timeout_s); check that the cluster still has a node with free CPUs "
                 "or GPUs for an engine"
             )
-        return ray.wait(pending, num_returns=len(pending), timeout=0)[0]
+        finished, _ = ray.wait([*self._sent], num_returns=len(self._sent), timeout=timeout_s)
+        return restarted + finished
 
     def _mark_dead(self, engine: int) -> None:
         """Stops using an engine, and makes a call that returns when its actor has restarted."""
@@ -251,9 +209,10 @@ class TurnDispatch(Dispatch[Turn]):
 
     def reply(self, turn: Turn) -> dict[str, Any]:
         """Sends one turn to the engine, and waits for the model's reply."""
-        [finished] = self.results([turn], window=1)  # One request gives one list with one pair.
-        _, result = finished[0]
-        return result
+        waiting = deque([turn])
+        while True:
+            for _, result in self.advance(waiting, window=1, timeout_s=1.0):
+                return result
 
     def _request(self, engine: ActorHandle, row: Turn, prompt: Prompt) -> Any:
         return engine.reply.remote(row, self._sampling, self._policy)

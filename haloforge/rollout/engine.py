@@ -13,6 +13,7 @@ from typing import Any, NamedTuple, Protocol
 
 from ray.exceptions import ActorUnschedulableError, OutOfMemoryError, RayActorError
 
+from haloforge.errors import ResourceError
 from haloforge.model.bases import Base
 from haloforge.model.policy import Policy
 from haloforge.model.precision import cpu_has_bf16
@@ -23,8 +24,6 @@ from haloforge.verify.extraction.blocks import OPENS_REASONING, REASONING_END_TA
 
 ENGINE_DIED = (RayActorError, OutOfMemoryError, ActorUnschedulableError)
 """The errors that Ray raises for a call to an engine that died or cannot be scheduled again."""
-NOT_ON_CPU = "vLLM cannot run this model on this CPU"
-"""The start of the error message after which a run may fall back to transformers."""
 INTERRUPTED = "abort"
 """vLLM's finish reason for a request that was interrupted."""
 DECODED_BEFORE = 8
@@ -36,6 +35,18 @@ FENCE = "```"
 FENCE_LINE = f"\n{FENCE}\n"
 REASONING_START_PATTERN = re.compile(rf"\s*({OPENS_REASONING})")
 """Matches a tag that opens the model's reasoning, such as `<think>`. Group 1 is the tag."""
+
+
+class NotOnCpuError(ResourceError):
+    """vLLM cannot run the model on this CPU, but transformers may."""
+
+
+class NoLoraSupportError(ResourceError):
+    """vLLM cannot apply an unmerged adapter to the model."""
+
+
+class EngineMemoryError(ResourceError):
+    """An engine found too little memory to start."""
 
 
 class Prompt(NamedTuple):

@@ -10,10 +10,17 @@ the matrices that the adapter targets. The setting `policy_swap` is `merge`, `lo
 from collections.abc import Collection
 from typing import NamedTuple
 
+from haloforge.errors import ResourceError
 from haloforge.model.layout import adapted_kinds
 from haloforge.model.lora import MIN_KEPT, Update, is_plain
 from haloforge.model.policy import Policy
-from haloforge.rollout.engine import computed_dtype, engine_kind
+from haloforge.rollout.engine import (
+    EngineSpec,
+    NoLoraSupportError,
+    NotOnCpuError,
+    computed_dtype,
+    engine_kind,
+)
 from haloforge.rollout.settings import RolloutSettings
 
 LORA_RANKS = (16, 32, 64, 128, 256, 320, 512)
@@ -103,3 +110,37 @@ def choose_swap(
     if on_gpu and can_apply_unmerged:
         return Swap(with_swap("lora"), f"{loss}, so the engines apply it unmerged")
     return Swap(with_swap("merge", dtype="float32"), f"{loss}, so the engines compute in float32")
+
+
+class SwapChooser:
+    """Remembers the swap for each policy, and learns from engines that fail to start."""
+
+    def __init__(self) -> None:
+        self._swaps_by_policy: dict[str, Swap] = {}
+        self._bases_without_lora: set[str] = set()
+        self._bases_without_vllm: set[str] = set()
+
+    def choose(
+        self, policy: Policy, rollout: RolloutSettings, on_gpu: bool, adapters_follow: bool
+    ) -> Swap:
+        if policy.digest not in self._swaps_by_policy:
+            if policy.base.digest in self._bases_without_vllm:
+                rollout = rollout.model_copy(update={"engine": "transformers"})
+            supports_lora = policy.base.digest not in self._bases_without_lora
+            swap = choose_swap(rollout, policy, on_gpu, adapters_follow, supports_lora)
+            self._swaps_by_policy[policy.digest] = swap
+        return self._swaps_by_policy[policy.digest]
+
+    def fall_back(self, error: ResourceError, tried: EngineSpec, given: RolloutSettings) -> str:
+        """Rules out the choice that made engines fail to start, and returns a line that says so.
+        The line is empty if there is no other choice, or if the user has `given` this one."""
+        self._swaps_by_policy.clear()
+        base = tried.base
+        chose_lora = tried.settings.policy_swap == "lora" and given.policy_swap != "lora"
+        if chose_lora and isinstance(error, NoLoraSupportError):
+            self._bases_without_lora.add(base.digest)
+            return f"vLLM does not support LoRA for {base.name}, so the adapter is merged"
+        if tried.settings.engine == "auto" and isinstance(error, NotOnCpuError):
+            self._bases_without_vllm.add(base.digest)
+            return f"{error.reason}; the slower transformers engine is used instead"
+        return ""

@@ -8,6 +8,7 @@ import time
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from math import inf
 from typing import Any
 
@@ -17,7 +18,6 @@ from ray.exceptions import GetTimeoutError, RayError, RayTaskError
 from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
 from haloforge.errors import HaloforgeError, InfraError, first_line
-from haloforge.model.bases import Base
 from haloforge.model.policy import Policy
 from haloforge.model.probe import PolicyCheck
 from haloforge.rollout.actor import EngineActor
@@ -45,19 +45,19 @@ class EnginePool:
         self,
         engines: Sequence[ActorHandle],
         facts: Sequence[dict[str, Any]],
-        policy: Policy,
-        settings: RolloutSettings,
+        spec: EngineSpec,
         seconds: float,
     ) -> None:
         """`facts` has what each engine reported when it was ready, and `seconds` is how long the
         engines took to start. Use `start` to create a pool."""
         self.engines = list(engines)
-        self.policy = policy
+        self.spec = spec
+        self.policy = Policy(spec.base.name, spec.base, None, spec.base.digest)
         self.max_num_seqs = min(fact["max_num_seqs"] for fact in facts)
         cache_tokens = min(fact.get("cache_tokens") or inf for fact in facts)
         # This estimates how many sequences fit into the smallest KV cache among the engines.
-        self.cache = CacheCapacity(cache_tokens, settings.max_model_len)
-        self.start_timeout_s = settings.start_timeout_s
+        self.cache = CacheCapacity(cache_tokens, spec.settings.max_model_len)
+        self.start_timeout_s = spec.settings.start_timeout_s
         self.kind: str = facts[0]["kind"]
         self.start_seconds = seconds
         # This list also keeps the engines that are later dropped from `engines`.
@@ -66,41 +66,24 @@ class EnginePool:
         self._first_token_times: dict[str, float] = {}
 
     @classmethod
-    def start(
-        cls,
-        base: Base,
-        settings: RolloutSettings,
-        stop_token_ids: Sequence[int],
-        placement: Placement,
-        lora_rank: int = 0,
-        left_to_trainers: float = 0.0,
-        lora_layers: tuple[str, ...] | None = None,
-    ) -> "EnginePool":
+    def start(cls, spec: EngineSpec, placement: Placement) -> "EnginePool":
         """Starts the engines that `placement` describes, and waits until all of them can generate.
-
-        With `rollout.policy_swap=lora`, they accept adapters of ranks up to `lora_rank`, in
-        `lora_layers` or, if that is None, in all layers. They leave the fraction `left_to_trainers`
-        of their GPUs' memory to trainers.
 
         Raises ResourceError if the model does not fit, and InfraError if an engine dies or starts
         too slowly.
         """
         began = time.monotonic()
-        engines = []
-        for rank in range(placement.engines):
-            spec = EngineSpec(
-                base,
-                settings,
-                tuple(stop_token_ids),
-                sleeps=placement.colocated,  # An engine that stays may have to take turns later.
-                lora_rank=lora_rank if settings.policy_swap == "lora" else 0,
-                core_share=placement.core_share,
-                left_to_trainers=left_to_trainers,
-                short_cycles=placement.short_cycles,
-                lora_layers=lora_layers,
-            )
-            options = actor_options(rank, settings, placement)
-            engines.append(ray.remote(EngineActor).options(**options).remote(spec))
+        settings = spec.settings
+        spec = replace(
+            spec,
+            sleeps=placement.colocated,  # An engine that stays may have to take turns later.
+            core_share=placement.core_share,
+            short_cycles=placement.short_cycles,
+        )
+        engines = [
+            ray.remote(EngineActor).options(**actor_options(rank, settings, placement)).remote(spec)
+            for rank in range(placement.engines)
+        ]
         try:
             facts = _await_start(engines, settings.start_timeout_s)
         except HaloforgeError:
@@ -108,8 +91,7 @@ class EnginePool:
             for engine in engines:
                 ray.kill(engine)
             raise
-        policy = Policy(base.name, base, None, base.digest)
-        return cls(engines, facts, policy, settings, time.monotonic() - began)
+        return cls(engines, facts, spec, time.monotonic() - began)
 
     def set_policy(self, policy: Policy) -> float:
         """Loads `policy` into all engines, after their requests in flight have finished. Returns

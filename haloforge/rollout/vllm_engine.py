@@ -43,6 +43,7 @@ from haloforge.rollout.vllm_arguments import (
 from haloforge.rollout.vllm_failures import (
     is_unsupported_model_error,
     logged_cause,
+    not_loaded,
     not_on_cpu,
     require_cpu_kernels,
     why_not_started,
@@ -209,10 +210,10 @@ class VllmEngine(Engine):
                 scores = await self.score(token_ids=[1, 2])  # Any two tokens will do.
             except Exception as error:  # A kernel may raise any kind of exception.
                 cause = logged_cause() or first_line(error)
-                raise ResourceError(not_on_cpu(cause, _ADVICE_TO_USE_TRANSFORMERS)) from error
+                raise not_on_cpu(cause, _ADVICE_TO_USE_TRANSFORMERS) from error
             # The scores are NaN if, for example, the checkpoint lacks a layer's weights.
             if any(map(math.isnan, scores)):
-                raise ResourceError(not_on_cpu("it computes NaN", _ADVICE_TO_USE_TRANSFORMERS))
+                raise not_on_cpu("it computes NaN", _ADVICE_TO_USE_TRANSFORMERS)
 
     async def take(self, policy: Policy) -> None:
         """Loads the policy into the running engine, as merged weights or as an unmerged adapter."""
@@ -320,17 +321,8 @@ def _start_llm(spec: EngineSpec, kwargs: dict[str, Any], on_cpu: bool) -> tuple[
     except (RuntimeError, ValueError, MemoryError, AssertionError, ImportError) as error:
         reason = why_not_started(error)
         if on_cpu and is_unsupported_model_error(reason):
-            raise ResourceError(not_on_cpu(reason, _ADVICE_TO_USE_TRANSFORMERS)) from error
-        if "memory" in reason.lower():
-            # vLLM's own advice is cut off, because it names vLLM's arguments instead of settings.
-            reason = reason.partition(" Try increasing ")[0].rstrip(".") + (
-                "; lower rollout.max_model_len or rollout.max_num_seqs, or set "
-                "rollout.kv_cache_gb to a cache size that fits"
-            )
-        raise ResourceError(
-            f"vLLM could not load {spec.base.path.name}: {reason} (vLLM's output is in the run's "
-            "Ray logs)"
-        ) from error
+            raise not_on_cpu(reason, _ADVICE_TO_USE_TRANSFORMERS) from error
+        raise not_loaded(spec.base.path.name, reason) from error
     return llm, arguments.dtype
 
 

@@ -11,7 +11,7 @@ import ray
 
 from haloforge.errors import ResourceError, first_line
 from haloforge.model.architecture import config_in
-from haloforge.rollout.engine import NOT_ON_CPU
+from haloforge.rollout.engine import EngineMemoryError, NoLoraSupportError, NotOnCpuError
 from haloforge.system.ray_internals import worker
 
 # This matches the logged error that ended a vLLM process, such as "ERROR [core.py:12] ValueError:
@@ -44,9 +44,9 @@ def require_cpu_kernels(
     """
     if adapters and any(value for key, value in config.items() if key.endswith("_experts")):
         reason = "vLLM applies an adapter to a mixture of experts only on a GPU"
-        raise ResourceError(not_on_cpu(reason, *ways_out))
+        raise not_on_cpu(reason, *ways_out)
     if dtype != "bfloat16" and "linear_attention" in (config.get("layer_types") or ()):
-        raise ResourceError(not_on_cpu("its linear attention needs bfloat16", *ways_out))
+        raise not_on_cpu("its linear attention needs bfloat16", *ways_out)
 
 
 def require_importable(folder: Path) -> None:
@@ -62,7 +62,7 @@ def require_importable(folder: Path) -> None:
             ModelRegistry.models[name].load_model_cls()
         except ImportError as error:
             reason = _NO_TORCHVISION if "torchvision" in str(error) else first_line(error)
-            raise ResourceError(not_on_cpu(reason)) from None
+            raise not_on_cpu(reason) from None
 
 
 def why_not_started(error: Exception) -> str:
@@ -89,8 +89,8 @@ def is_unsupported_model_error(reason: str) -> bool:
     return "memory" not in reason.lower() and _UNSUPPORTED_MODEL.search(reason) is not None
 
 
-def not_on_cpu(reason: str, *ways_out: str) -> str:
-    """Returns the error message for a model that vLLM's CPU backend cannot run, with remedies."""
+def not_on_cpu(reason: str, *ways_out: str) -> NotOnCpuError:
+    """Returns the error for a model that vLLM's CPU backend cannot run, with remedies."""
     ways = ["use a GPU", *ways_out]
     # If the reason mentions bf16 or bfloat16, the model runs only in that data type.
     if re.search(r"(?i)bf(?:loat)?16", reason):
@@ -98,7 +98,22 @@ def not_on_cpu(reason: str, *ways_out: str) -> str:
     elif "torchvision" in reason:
         command = "uv pip install --no-deps --torch-backend cpu torchvision==0.28.0"
         ways = [f"run `{command}`", "use a GPU"]
-    return f"{NOT_ON_CPU} ({reason}); {', or '.join(ways)}"
+    return NotOnCpuError(
+        f"vLLM cannot run this model on this CPU ({reason})", advice=", or ".join(ways)
+    )
+
+
+def not_loaded(model: str, reason: str) -> ResourceError:
+    """Returns the error for a model that vLLM refused to load, with `reason` in vLLM's words."""
+    kind = NoLoraSupportError if "does not support LoRA" in reason else ResourceError
+    if "memory" in reason.lower():
+        kind = EngineMemoryError
+        # vLLM's own advice is cut off, because it names vLLM's arguments instead of settings.
+        reason = reason.partition(" Try increasing ")[0].rstrip(".") + (
+            "; lower rollout.max_model_len or rollout.max_num_seqs, or set rollout.kv_cache_gb to "
+            "a cache size that fits"
+        )
+    return kind(f"vLLM could not load {model}: {reason} (vLLM's output is in the run's Ray logs)")
 
 
 def logged_cause() -> str | None:

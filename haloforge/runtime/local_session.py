@@ -1,8 +1,4 @@
-"""A session for small jobs, which starts no Ray.
-
-A `Session` normally connects to Ray, and owns the engines, verifiers and trainers. For judging only
-a few samples, starting Ray does not pay off.
-"""
+"""A session for small jobs, which starts no Ray."""
 
 import signal
 import threading
@@ -12,11 +8,14 @@ from haloforge.config import Settings
 from haloforge.runtime.session import Session
 from haloforge.store.cgroups import usable_cores
 from haloforge.system.placement import Fleet, Placement, fleet
+from haloforge.verify.workers.pool import LocalVerifiers
 
 
 class LocalSession(Session):
     """A session without Ray, engines or trainers. It shows progress and writes logs as usual, and
     its samples are judged by threads of this process."""
+
+    _kind_of_verifiers = LocalVerifiers
 
     def __enter__(self) -> Self:
         # Make SIGTERM raise KeyboardInterrupt, so that the job cleans up as after Ctrl-C. Only the

@@ -3,9 +3,7 @@
 One update is a whole SFT run, or the training part of one cycle. A short cycle covers only one
 batch of problems, so it passes its optimizer state (`Moments`) on to the next cycle.
 
-The session's `trainer_pool`, if any, keeps the training processes alive between cycles. A
-`Placement` (`place`) gives the number of trainers and their CPUs, GPUs and nodes. `fitted` chooses
-the batch size for it, and `tuned` the micro-batches.
+`fitted` chooses the batch size for the trainers' placement, and `tuned` the micro-batches.
 """
 
 import json
@@ -155,8 +153,6 @@ class _Training:
         """Trains or resumes, and returns the result and the batch size."""
         session = self._session
         num_rows = len(self._update.rows)
-        # The inference engines may share GPUs with the trainers, and must free their memory first.
-        session.sleep_engines()
         place = session.room_for_trainers()
         earlier_batch_size = _batch_size_of_stopped_training(self.folder)
         settings = fitted(self._update.settings, num_rows, place, earlier_batch_size)
@@ -173,8 +169,8 @@ class _Training:
                 f"{self._title}: steps of {plan.batch_size} rows on {workers} workers, because "
                 f"{num_rows:,} rows still give enough steps; set train.batch_size for another size"
             )
-        if not session.has_reported_layers:
-            session.has_reported_layers = True
+        if not session.trainers.has_reported_layers:
+            session.trainers.has_reported_layers = True
             self._report_layers(settings, place)
         self._monitor.start(workers)
         with (
@@ -199,18 +195,17 @@ class _Training:
         engines, and then with the settings that need the least memory."""
         session = self._session
         fastest = tuned(session, self._update.policy, settings, place)
-        session.stalls.begin()  # This starts the timer that warns of a stuck training step.
+        session.trainers.stalls.begin()  # This starts the timer that warns of a stuck training step.
         try:
             return run_training(self._request(fastest, place, progress))
         except TrainerMemoryError:
             if place.trainer_share:
-                session.take_turns()
-                session.sleep_engines()
+                session.engines.take_turns()
                 return self._train(settings, session.room_for_trainers(), progress)
             # `on` fills in the defaults for a GPU. If tuning changed nothing, a retry cannot help.
             if fastest.on(gpu=True) == settings.on(gpu=True):
                 raise
-            session.ran_out_of_memory = True
+            session.trainers.ran_out_of_memory = True
             session.report.warn(
                 f"{self._title}: warning: a GPU ran out of memory; training resumes automatically "
                 "with slower settings that need less memory"
@@ -249,7 +244,7 @@ class _Training:
             nodes=nodes,
             # `places` tells trainers on other nodes where they can fetch the models' files.
             places=places_of(policy, sampler) if sampler else places_of(policy),
-            pool=self._session.trainer_pool if place.trainers_persist else None,
+            pool=self._session.trainers.pool if place.trainers_persist else None,
             title=self._title,
             on_begin=self._monitor.on_begin,
             on_step=self._monitor.on_step,
@@ -282,7 +277,7 @@ class _Training:
         # The optimizer state comes first, because the target folder marks the training as finished.
         next_state = update.optimizer_after
         if next_state and self._moments:
-            pool = self._session.trainer_pool
+            pool = self._session.trainers.pool
             # If the trainers did not save the state, they still hold it and can send it later.
             if pool and not (result.path / OPTIMIZER).is_dir():
                 store_state_later(pool, self._moments.steps + result.steps, next_state)
@@ -344,15 +339,15 @@ def tuned(
 ) -> TrainSettings:
     """Returns `settings` with the fastest micro-batches that fit the trainers' GPUs. The settings
     are unchanged on CPUs, for GPUs of unknown size, and after a trainer ran out of memory."""
-    if not place.gpus_per_trainer or session.ran_out_of_memory:
+    if not place.gpus_per_trainer or session.trainers.ran_out_of_memory:
         return settings
     place = replace(place, trainers=settings.workers or place.trainers)
-    pool = session.trainer_pool
+    pool = session.trainers.pool
     # The settings of short cycles differ only in their learning rate, so they are tuned once.
     key = digest(settings.model_dump(exclude={"learning_rate"}), place)
     if pool and key in pool.tuned:
         return pool.tuned[key].model_copy(update={"learning_rate": settings.learning_rate})
-    memory_gb = session.gpu_memory_gb()
+    memory_gb = session.room.gpu_memory_gb()
     if memory_gb is None:
         return settings
     all_settings = session.settings.model_copy(update={"train": settings})
@@ -385,47 +380,3 @@ def is_trained(target: Path) -> bool:
     if target.is_dir():
         shutil.rmtree(training_folder(target), ignore_errors=True)
     return target.is_dir()
-
-
-def update_policy(
-    session: Session,
-    policy: Policy,
-    rows: Sequence[Sequence[Message] | TrainingRow | dict[str, Any]],
-    target: Path,
-    settings: TrainSettings,
-    stage: str,
-    lineage: str,
-    cycle: int | None = None,
-    system: str | None = None,
-    data: str = "",
-    facts: dict[str, Any] | None = None,
-    validation: Sequence[Sequence[Message]] = (),
-    objective: Objective = RAFT,
-    sampler: Policy | None = None,
-    questions: Iterable[int] = (),
-    optimizer: tuple[Path | None, Path] | None = None,
-    defer_optimizer: bool = False,
-    with_tools: bool = False,
-) -> Policy:
-    """Trains `policy` on `rows`, writes the result to `target`, and returns the new policy. The
-    arguments after `session` are the fields of `PolicyUpdate`."""
-    update = PolicyUpdate(
-        policy=policy,
-        rows=rows,
-        target=target,
-        settings=settings,
-        stage=stage,
-        lineage=lineage,
-        cycle=cycle,
-        system=system,
-        data=data,
-        facts=facts,
-        validation=validation,
-        objective=objective,
-        sampler=sampler,
-        questions=questions,
-        optimizer=optimizer,
-        defer_optimizer=defer_optimizer,
-        with_tools=with_tools,
-    )
-    return train_policy(session, update)

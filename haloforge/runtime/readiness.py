@@ -8,9 +8,14 @@ too. For a problem that asks for a fix to a project, the reference consists of e
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 
+import ray
+from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
+
 from haloforge.errors import CONSTANT_RESULT, InfraError, InputError
 from haloforge.languages import LANGUAGES
-from haloforge.runtime.sampling.verifiers import verifiers_of
+from haloforge.rollout.pool import call
+from haloforge.runtime.each_node import alive_nodes
+from haloforge.runtime.local_session import LocalSession
 from haloforge.runtime.session import Session
 from haloforge.schema import Outcome, Problem
 from haloforge.tasks.task import Task
@@ -56,7 +61,20 @@ def check_judges(session: Session, problems: Sequence[Problem]) -> None:
         checked = [*representatives, *one_per_language.values(), *edit_problems[index::num_nodes]]
         return partial(_check_node, settings, checked, references if index == 0 else [])
 
-    for warning in filter(None, verifiers_of(session, settings).check_nodes(check_for)):
+    if isinstance(session, LocalSession):
+        warnings = [check_for(0, 1)()]
+    else:
+        resource = settings.resource or "CPU"
+        nodes = [node["NodeID"] for node in alive_nodes() if node["Resources"].get(resource)]
+        task = ray.remote(num_cpus=0, name="check the verifier")(lambda check: check())
+        checks = []
+        for index, node in enumerate(nodes):
+            there = NodeAffinitySchedulingStrategy(node, soft=True)
+            checks.append(
+                task.options(scheduling_strategy=there).remote(check_for(index, len(nodes)))
+            )
+        warnings = call(checks, "the check of the verifiers stopped")
+    for warning in filter(None, warnings):
         session.report.warn(warning)
 
 

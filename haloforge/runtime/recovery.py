@@ -21,7 +21,7 @@ def surviving_node_loss(session: Session, stage: Callable[[], _T]) -> _T:
         except TakenOverError:  # Another driver now owns the run, so this one must stop.
             raise
         except InfraError:
-            if not session.follow_nodes():  # Retry only if the run has moved to other nodes.
+            if not session.room.follow_nodes():  # Retry only if the run has moved to other nodes.
                 raise
 
 

@@ -1,9 +1,4 @@
-"""Passes a training's events to the parts of the run's `Session` that monitor it.
-
-`session.observer` records metrics and logs. `session.stalls` detects a step that takes far longer
-than the previous one. `session.outages` tells the user when workers or nodes are lost, and when the
-run continues.
-"""
+"""Passes a training's events to the parts of the run's `Session` that monitor it."""
 
 import time
 from collections.abc import Sequence
@@ -46,13 +41,13 @@ class TrainingMonitor:
 
     def on_begin(self, step: int) -> None:
         """Records that the workers are ready to continue after `step`."""
-        self._session.stalls.begin()
+        self._session.trainers.stalls.begin()
         self._session.outages.trainers_began(step, self._was_restarted)
         self._was_restarted = False
 
     def on_step(self, step: StepMetrics) -> None:
         """Records an optimizer step. Its metrics are logged once, even if a restart repeats it."""
-        self._session.stalls.stepped(step.seconds)
+        self._session.trainers.stalls.stepped(step.seconds)
         self._session.outages.progressed()
         self._last_step = step
         if self.expects_varlen and step.attention not in (None, "varlen"):
@@ -81,7 +76,7 @@ class TrainingMonitor:
             progress.advance(step.step - progress.done, fact, total=step.num_steps)
         # While lost workers are being restarted, the lack of steps is not a stall.
         if not self._session.outages.awaits_trainers:
-            warning = self._session.stalls.warning()
+            warning = self._session.trainers.stalls.warning()
             if warning:
                 self._session.report.warn(f"{self._title}: warning: {warning}")
         if time.monotonic() - self._nodes_checked_at > _CHECK_NODES_S:

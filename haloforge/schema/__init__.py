@@ -1,8 +1,7 @@
 """The rows that the stages exchange and store, as typed classes and Arrow schemas.
 
 Read `problem.py` first: a `Problem` is a prompt with its tests. `sample.py` has `Sample`, a stored
-completion, and `Verdict`, the result of judging it. `sample_blocks.py` packs samples into groups
-for Ray Data.
+completion, and `Verdict`, the result of judging it.
 """
 
 from haloforge.errors import UNPARSED

@@ -46,8 +46,8 @@ def run_app(session: Session, detach: bool = False) -> None:
         raise InputError("--detach needs an existing Ray cluster; give --address")
     catalogue = Catalogue(settings.serve.models)
     # `room` holds the CPUs and GPUs that each engine replica reserves.
-    room = session.room_for_replicas([*catalogue.bases().values()])
-    app = build(settings, catalogue, room, session.gpu_memory_gb(room))
+    room = session.room.for_replicas([*catalogue.bases().values()])
+    app = build(settings, catalogue, room, session.room.nodes.gpu_memory_gb(room))
     address = _listen(session)
     served_before = APPLICATION in serve.status().applications
     if served_before and not detach:

@@ -94,7 +94,9 @@ class AdapterServer(LLMServer):
             # the log, so look up the real cause.
             reason = await asyncio.to_thread(why_not_started, error)
             is_unsupported_on_cpu = on_cpu and is_unsupported_model_error(reason)
-            raise RuntimeError(not_on_cpu(reason) if is_unsupported_on_cpu else reason) from error
+            raise RuntimeError(
+                str(not_on_cpu(reason)) if is_unsupported_on_cpu else reason
+            ) from error
         # On a CPU, a missing kernel fails only at the first request, so send a request now.
         if on_cpu:
             await self._try_out(lora_rank)
@@ -106,7 +108,7 @@ class AdapterServer(LLMServer):
         except Exception as error:  # A kernel may raise any type of error.
             cause = await asyncio.to_thread(logged_cause) or first_line(error)
             advice = [MERGED] if lora_rank else []
-            raise RuntimeError(not_on_cpu(cause, *advice)) from None
+            raise RuntimeError(str(not_on_cpu(cause, *advice))) from None
 
     async def max_model_len(self) -> int:
         """Returns the maximum number of tokens of prompt plus completion."""

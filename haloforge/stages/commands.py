@@ -1,11 +1,7 @@
 """The SFT and RAFT commands. Each checks its output folder, chooses token limits, and trains.
 
-`session.policy(None)` is the model in the settings. `choose_lengths` fits the token limits to the
-data of the stages in `Work`, but a resumed run keeps its limits. With `fresh`, an existing run is
-archived instead of resumed.
+A resumed run keeps its model and its limits. With `fresh`, an existing run is archived instead.
 """
-
-from pathlib import Path
 
 from haloforge.model.policy import Policy
 from haloforge.raft.cycle import raft
@@ -18,24 +14,19 @@ from haloforge.store.remote import run_folder
 
 def run_sft(session: Session, fresh: bool) -> Policy:
     """Trains on `sft.data` in `sft.output`, and returns the new policy."""
-    output = _open(session, session.settings.sft.output, fresh)
-    policy = session.policy(None)
-    choose_lengths(session, Work([policy], sft=True, resumes=[session.resumes]))
+    output = run_folder(session.settings.sft.output)
+    session.require_shared(output)
+    resumes = None if fresh else output
+    policy = session.policy(None, resumes)
+    choose_lengths(session, Work([policy], sft=True, resumes=[resumes]))
     return sft(session, policy, output, fresh)
 
 
 def run_raft(session: Session, fresh: bool) -> Policy:
     """Trains on `raft.prompts` in `raft.output`, and returns the last cycle's policy."""
-    output = _open(session, session.settings.raft.output, fresh)
-    policy = session.policy(session.settings.raft.checkpoint)
-    choose_lengths(session, Work([policy], raft=True, resumes=[session.resumes]))
-    return raft(session, policy, output, fresh)
-
-
-def _open(session: Session, place: str, fresh: bool) -> Path:
-    """Returns the local folder for the output path or URI `place`, and tells the session whether a
-    run there may resume. Raises InputError if a node of the cluster cannot read the output."""
-    output = run_folder(place)
+    output = run_folder(session.settings.raft.output)
     session.require_shared(output)
-    session.resumes = None if fresh else output
-    return output
+    resumes = None if fresh else output
+    policy = session.policy(session.settings.raft.checkpoint, resumes)
+    choose_lengths(session, Work([policy], raft=True, resumes=[resumes]))
+    return raft(session, policy, output, fresh)

@@ -22,7 +22,6 @@ from haloforge.model.policy import Policy, resolve_policy
 from haloforge.raft.cycle import raft
 from haloforge.raft.held_out import best_policy
 from haloforge.raft.lengths import fitting_problems
-from haloforge.runtime.persistent_workers import warm_trainers
 from haloforge.runtime.session import Session
 from haloforge.stages.control import Control
 from haloforge.stages.data_lengths import Work
@@ -102,7 +101,7 @@ class _Pipeline:
         output = self._output
         base = self._prepare(settings)
         # Within this block, SFT and RAFT may reuse the same training processes.
-        with warm_trainers(session):
+        with session.trainers.warm(session.private):
             results = {"base": self._benchmark("base", base)}
             after_sft = base
             if settings.sft.data:
@@ -129,12 +128,10 @@ class _Pipeline:
         stages = [*_STAGES, *(_CONTROL_STAGES if settings.control else ())]
         session.report.plan([stage for stage in stages if has_sft or not stage.endswith("sft")])
         base_benchmark = self._output / "benchmark" / "base"
-        # If a run has already begun in this folder, it keeps the default model that it began with.
-        session.resumes = base_benchmark
-        base = session.policy(None if has_sft else settings.raft.checkpoint)
+        base = session.policy(None if has_sft else settings.raft.checkpoint, base_benchmark)
         if _measured_another_policy(base_benchmark, base):
             # The run was started by an earlier version, which ignored `raft.checkpoint`.
-            base = session.policy(None)
+            base = session.policy(None, base_benchmark)
         # `Work` lists the stages, so that the token limits can be fitted to the data of them all.
         work = Work(
             [base],
@@ -182,7 +179,7 @@ class _Pipeline:
         control = Control(self._session, start, output=output / "control", raft=output / "raft")
         seconds = self._clock.seconds
         run = partial(control.run, sft_s=seconds["sft"], raft_s=seconds["raft"], rival=rival)
-        with warm_trainers(self._session):
+        with self._session.trainers.warm(self._session.private):
             return self._clock.time("control", run)
 
     def _write_summary(self, results: dict[str, Result], best: Policy) -> None:
@@ -196,8 +193,8 @@ class _Pipeline:
         summary = {
             **summarize(results, seed),
             "seconds": {name: round(value, 1) for name, value in self._clock.seconds.items()},
-            "engine_starts": session.engine_starts,
-            "engine_start_seconds": round(session.seconds_starting, 1),
+            "engine_starts": len(session.engines.start_seconds),
+            "engine_start_seconds": round(sum(session.engines.start_seconds), 1),
             "model": displayed_location(best.name),
             "extra": {source: summarize(extra, seed) for source, extra in extras.items()},
             "worse_on": worse_on,

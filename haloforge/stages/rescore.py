@@ -14,7 +14,6 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
-from functools import partial
 from itertools import islice
 from pathlib import Path
 from typing import Any
@@ -25,8 +24,7 @@ import pyarrow.parquet as pq
 from haloforge.benchmark.coverage import Coverage
 from haloforge.config import Settings
 from haloforge.errors import InputError
-from haloforge.runtime.sampling.judging import VerdictCounter
-from haloforge.runtime.sampling.verifiers import judge_each
+from haloforge.runtime.sampling.committing import Committer, judge_each
 from haloforge.runtime.session import Session
 from haloforge.runtime.toolchains import check_problems
 from haloforge.schema import UNSCORED, VERDICT_SCHEMA, Outcome, Problem, Verdict
@@ -216,12 +214,10 @@ def judge_all(
     `rescore`, it stores nothing. `problems` maps ids to problems, and `stage_name` and `unit` label
     the progress bar."""
     verify = session.settings.verify
-    read_rows = partial(iter, samples)  # Each call starts a new pass over the samples.
-    judged = judge_each(session, stage_name, verify, problems, read_rows, len(samples))
     verdicts = {}
     with session.report.stage(stage_name, len(samples), unit) as stage:
-        for sample, verdict in judged:
-            verdicts[sample["sample_id"]] = Verdict(**verdict)
+        for each in judge_each(session, stage_name, verify, problems, samples, len(samples)):
+            verdicts[each.sample["sample_id"]] = Verdict(**each.verdict)
             stage.advance()
     return verdicts
 
@@ -233,14 +229,8 @@ def _judge(session: Session, rescoring: Rescoring, done: set[str]) -> None:
     # Rows may embed their problems. One problem of each kind is enough to find the toolchains.
     example_problems = {problem.problem_id: problem for problem in scanned.kinds.values()}
     problems = {**(known_problems or {}), **example_problems}
-    known_ids = None if known_problems is None else frozenset(known_problems)
-    # `judge_each` calls `read_rows` for each pass over the file. A pass skips the rows whose flag
-    # in `is_judged` has been set by then.
-    is_judged = bytearray(scanned.rows)
-    source = rescoring.source.resolve()
-    read_rows = partial(
-        read_samples, source, known_ids, is_judged, rescoring.order, rescoring.unready
-    )
+    samples = read_samples(rescoring.source, known_problems, rescoring.order, rescoring.unready)
+    unjudged = (sample for sample in samples if sample["sample_id"] not in done)
     verify = session.settings.verify
     with (
         shards.ShardWriter(rescoring.work) as writer,
@@ -248,13 +238,10 @@ def _judge(session: Session, rescoring: Rescoring, done: set[str]) -> None:
     ):
         if done:
             stage.already(len(done))
-        tally = VerdictCounter(session, stage, rescoring.tested)
-        for row, verdict in judge_each(
-            session, "verify", verify, problems, read_rows, scanned.rows, done
-        ):
-            writer.add(_without_text(row), verdict)
-            is_judged[row["index"]] = 1
-            tally.add(row, verdict)
+        committer = Committer(session, writer, stage, rescoring.tested)
+        num_left = scanned.rows - len(done)
+        for each in judge_each(session, "verify", verify, problems, unjudged, num_left):
+            committer.add(_without_text(each.sample), each.verdict)
 
 
 def _without_text(row: dict[str, Any]) -> dict[str, Any]:

@@ -74,6 +74,7 @@ def sft(
     if held_out:
         identity["validation"] = digest_of(held_out)
     target = output / FINAL
+    session.verifiers.release()  # Tokenizing and training need their CPUs.
     # The checks run before the run is stored, so the user can follow their advice without --fresh.
     if fresh or not stored_identity(output):
         for line in check_lengths(session, policy, (rows, held_out, training)):

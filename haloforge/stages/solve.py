@@ -15,7 +15,7 @@ from haloforge.benchmark.served import ServedPolicy
 from haloforge.client.answer_log import Answers
 from haloforge.client.background import BackgroundClient
 from haloforge.config import Settings
-from haloforge.episodes.chat import ChatModel, NoReplyError
+from haloforge.episodes.chat import ChatModel, EpisodeJob, NoReplyError
 from haloforge.episodes.environment import EpisodeSandbox
 from haloforge.episodes.episode import BrokenEnvironmentError, Episode, EpisodeSetup
 from haloforge.episodes.playing import play
@@ -25,7 +25,7 @@ from haloforge.model.adapter import read_info
 from haloforge.model.policy import Policy
 from haloforge.plan.shape import max_positions
 from haloforge.rollout.settings import sampling_of
-from haloforge.runtime.sampling.episodes import EngineEpisodes, episode_setup
+from haloforge.runtime.sampling.episodes import engine_agent, episode_setup, opening
 from haloforge.runtime.sampling.served_episodes import ServedChatModel
 from haloforge.runtime.sampling.server_source import ModelServer
 from haloforge.runtime.session import Session
@@ -205,14 +205,14 @@ class Solver:
         settings = self.session.settings
         sampling = sampling_of(settings.rollout)
         if not isinstance(self.policy, ServedPolicy):
-            episodes = EngineEpisodes(self.session, self.session.engines(self.policy), sampling)
+            agent = engine_agent(self.session, self.session.engines.load(self.policy), sampling)
+            frame = opening(self.session.tokenizer(self.policy.base), agent, self.problem)
 
             def on_engines(number: int) -> ChatModel:
                 seed = f"{settings.seed}/{number}" if settings.rollout.seeded else None
-                job = episodes.job(sample={}, problem=self.problem, seed=seed)
-                return episodes.agent.chat_model(job)
+                return agent.chat_model(EpisodeJob(str(number), frame, seed=seed))
 
-            yield episodes.agent.setup, on_engines
+            yield agent.setup, on_engines
             return
         server = self.policy.server
         # Keep the server's own sampling defaults, which suit reasoning models better, unless the
@@ -227,7 +227,7 @@ class Solver:
                     model, lambda request: client.submit(request).result(), str(number)
                 )
 
-            yield episode_setup(self.session, sampling, settings.system), on_server
+            yield episode_setup(settings.rollout.environment, sampling, settings.system), on_server
 
     @contextmanager
     def _client(self, server: ModelServer) -> Iterator[BackgroundClient]:

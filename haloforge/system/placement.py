@@ -10,7 +10,7 @@ whole run. Beside them run either verifiers or trainers, or both if `raft.overla
 `raft.problems_per_cycle` is set.
 
 After a node is lost, the actors may no longer fit. Verifiers then get what is left
-(`runtime/sampling/node_watch.py`). A run on GPUs is placed again on the remaining nodes
+(`verify/workers/actor_queue.py`). A run on GPUs is placed again on the remaining nodes
 (`Nodes.replanned`). A run on CPUs continues without the engines that no longer fit, as long as one
 engine is left, and its trainers wait for a node.
 
@@ -37,7 +37,7 @@ _VERIFIER_OR_TRAINER_SHARE = 0.5
 # The fractions of a GPU that a colocated engine and trainer reserve. Ray packs fractional GPUs as
 # it likes, so these values ensure that two engines do not fit on one GPU, and that only one trainer
 # fits beside an engine. Trainers that run without engines reserve whole GPUs instead (see
-# `Session.room_for_trainers`).
+# `Trainers.placement`).
 _COLOCATED_ENGINE = 0.6
 _COLOCATED_TRAINER = 0.4
 # For each GPU, this many cores get no verifier, because an engine's two processes keep them busy.
@@ -86,7 +86,7 @@ class Placement:
     core_share: float = 1.0
     """The fraction of a node's cores that engines on CPUs use."""
     short_cycles: bool = False
-    """Whether each cycle samples only a batch of problems. Verifiers then outlive their cycle."""
+    """Whether each cycle samples only a batch of problems."""
     trainers_persist: bool = False
     """Whether the trainers' processes persist from cycle to cycle."""
     nodes: tuple[str, ...] = ()

@@ -5,6 +5,7 @@ take many seconds to import. After an upgrade of Ray, `tests/unit/test_ray_inter
 which parts have changed.
 """
 
+from collections.abc import Iterator
 from pkgutil import resolve_name
 from typing import Any, NamedTuple
 
@@ -148,12 +149,18 @@ def node_death_reason(node: Any) -> str:
     return str(_import_part("common_pb2").NodeDeathInfo.Reason.Name(node["DeathReason"]))
 
 
-def set_actor_repr(text: str) -> None:
-    """Sets the `repr` of the actor in this process, for actors whose class Ray defines. The
-    dashboard reads the `repr` only once, after the actor's constructor has run."""
-    for actor in _import_part("worker").global_worker.actors.values():
-        actor_class: Any = type(actor)
-        actor_class.__repr__ = lambda _: text
+def blocks_of(dataset: Any) -> Iterator[Any]:
+    """Executes a Ray dataset, and yields its blocks as they arrive, except empty ones.
+
+    `iter_batches` is avoided because its threads outlive it for a moment. If Ray has been shut down
+    by then, Ray's core silently ends this process.
+    """
+    import ray
+
+    for bundle in dataset.iter_internal_ref_bundles():
+        for block in bundle.blocks:
+            if (table := ray.get(block.ref)).num_rows:
+                yield table
 
 
 def buffer_blocks(dataset: Any, blocks: int) -> None:

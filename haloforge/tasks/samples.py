@@ -102,7 +102,6 @@ def scan(
 def read_samples(
     path: Path,
     problems: Collection[str] | None,
-    skipped: Sequence[int] = (),
     order: Sequence[str] = (),
     left_out: Collection[str] = (),
 ) -> Iterator[dict[str, Any]]:
@@ -113,20 +112,18 @@ def read_samples(
       with committed samples.
     - `problems` holds the ids of the known problems, and a row's `problem_id` must be one of them.
       If it is None, or a row has no `problem_id`, the row itself must hold its problem's fields.
-    - `skipped` has a 1 at the position of each row that is to be skipped without validation.
     - `order` is given if the file has SQL queries in the format of Spider or BIRD, which has no
       ids. It lists the problem id of each query.
     - `left_out` holds the ids of problems whose rows are ignored. These rows do not count in the
       positions.
     """
-    for _, _, sample in _read(path, problems, skipped, order, left_out):
+    for _, _, sample in _read(path, problems, order, left_out):
         yield sample
 
 
 def _read(
     path: Path,
     problems: Collection[str] | None,
-    skipped: Sequence[int] = (),
     order: Sequence[str] = (),
     left_out: Collection[str] = (),
 ) -> Iterator[tuple[str, dict[str, Any], dict[str, Any]]]:
@@ -145,8 +142,6 @@ def _read(
         )
     for index, (place, original) in enumerate(rows):
         has_rows = True
-        if index < len(skipped) and skipped[index]:
-            continue
         if problems is None and _is_prediction(original):
             raise InputError(
                 f"{place}: this row is a prediction in SWE-bench's format, which does not include "

@@ -17,7 +17,7 @@ import threading
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from haloforge.errors import InfraError, InputError, ProblemFaultError, ResourceError
 from haloforge.languages.rust import RUST
@@ -52,9 +52,6 @@ from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.toolchain_check import require_working_toolchain
 from haloforge.verify.workplaces import Workplace, Workplaces
-
-if TYPE_CHECKING:
-    import ray
 
 ATTEMPTS = 2
 """How often judging a sample is tried before the sample gets an error as its verdict."""
@@ -92,8 +89,8 @@ def require_toolchains(verifier: VerifySettings | str, problems: Iterable[Proble
 class Verifier:
     """Judges samples against their problems.
 
-    `problems` maps problem ids to problems, or is a Ray reference to such a mapping.
-    `custom_source` is the code of the settings' custom verifier, for machines that lack its file.
+    `problems` has the problems by id, for samples that do not bring their own. `custom_source` is
+    the code of the settings' custom verifier, for machines that lack its file.
 
     The constructor raises ResourceError if no sandbox works, or if a toolchain is missing or
     broken. It raises InputError for an unsupported language.
@@ -102,19 +99,12 @@ class Verifier:
     def __init__(
         self,
         settings: VerifySettings,
-        problems: "Mapping[str, Problem] | ray.ObjectRef[Any]",
+        problems: Mapping[str, Problem],
         custom_source: VerifierSource | None = None,
     ) -> None:
-        if not isinstance(problems, Mapping):
-            # Ray may not be installed if another trainer uses only haloforge's rewards.
-            import ray
-
-            problems = ray.get(problems)
-        self.problems: Mapping[str, Problem] = problems
         self.settings = settings
         custom_source = custom_source or settings.custom_source()
         self.custom = LoadedVerifier(custom_source) if custom_source else None
-        may_be_cpp = not self.custom and require_toolchains(settings, self.problems.values())
         self.sandbox = Sandbox.probe(settings)
         self.cache = None
         self._faults = Faults()
@@ -134,14 +124,12 @@ class Verifier:
         """Values that judges keep between completions, such as results of reference solutions."""
         # Refuse to start on a node on which the libraries of `verify.environment` do not work.
         self._workplace(None)
-        if may_be_cpp:
-            self._precompile()
-        self._check_toolchains(self.problems.values())
+        self.use(problems)
 
     def use(self, problems: Mapping[str, Problem]) -> None:
         """Replaces the verifier's problems. Raises the same errors as the constructor."""
-        if not self.custom:
-            require_toolchains(self.settings, problems.values())
+        if not self.custom and require_toolchains(self.settings, problems.values()):
+            self._precompile()
         self._check_toolchains(problems.values())
         self.problems = problems
 
@@ -216,8 +204,8 @@ class Verifier:
         """Judges a row of SAMPLE_SCHEMA, and returns a row of VERDICT_SCHEMA.
 
         The sample may also have the key `code`, a program that needs no extraction, and the key
-        `problem`, its problem as JSON. If judging itself fails, it is retried once. After that the
-        outcome is `infra_error`. It is `problem_error` if the problem is at fault, which no sample
+        `problem`, a `Problem` or its JSON. If judging itself fails, it is retried once. After that
+        the outcome is `infra_error`. It is `problem_error` if the problem is at fault, which no sample
         can cause (`faults.py`). Raises InputError for an unknown problem.
         """
         problem = self.problem_of(sample)
@@ -325,8 +313,8 @@ class Verifier:
         return self._verdict(sample, self.problem_of(sample), "", judgement)
 
     def problem_of(self, sample: dict[str, Any]) -> Problem:
-        if sample.get("problem"):
-            return Problem.model_validate_json(sample["problem"])
+        if own := sample.get("problem"):
+            return own if isinstance(own, Problem) else Problem.model_validate_json(own)
         problem = self.problems.get(sample["problem_id"])
         if problem is None:
             raise InputError(

@@ -8,8 +8,7 @@ From the outside in, `judge_references` chooses the rows, `judge_rows` reports t
 `judge_each` gets the verdicts.
 """
 
-from collections.abc import Callable, Iterator, Sequence
-from functools import partial
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain, compress
 from typing import Any
 
@@ -17,7 +16,7 @@ import numpy as np
 import numpy.typing as npt
 from pydantic import ValidationError
 
-from haloforge.data.validate.local import AnySession, InProcessSession, judge_here
+from haloforge.data.validate.local import AnySession, InProcessSession, Row, judge_here
 from haloforge.data.validate.results import Results
 from haloforge.data.validate.rows import Kind, Reporter
 from haloforge.errors import CONSTANT_RESULT
@@ -55,76 +54,42 @@ def judge_rows(
     called for each reference that fails or cannot be judged.
     """
     has_custom_verifier = session.settings.verify.custom_source() is not None
-    samples_of_rows = partial(_samples, tuple(files), has_custom_verifier)
-    for sample, verdict in judge_each(session, "references", "solutions", counts, samples_of_rows):
+    total = int(counts.sum())
+    samples = _samples(files, has_custom_verifier, counts > 0)
+    for sample, verdict in judge_each(session, "references", "solutions", total, samples):
         if (fault := _fault(sample, verdict)) is not None:
             language = sample["sample_id"].partition("/")[2]
             name = f"problem {verdict['problem_id']}, reference in {language}"
             kind, reason = fault
             report_fault(kind, sample["index"], f"{name}: {reason}")
-    return int(counts.sum())
+    return total
 
 
 def judge_each(
-    session: AnySession,
-    title: str,
-    unit: str,
-    counts: npt.NDArray[np.int64],
-    samples: Callable[[npt.NDArray[np.bool_]], Iterator[dict[str, Any]]],
-) -> Iterator[tuple[dict[str, Any], dict[str, Any]]]:
-    """Judges samples, and yields each sample exactly once with its verdict.
-
-    `samples` takes a mask of rows and generates their samples, whose `index` is the row's number.
-    `counts` gives the number of samples for each row. Problems are read only as they are needed. If
-    a process dies, the samples that it was judging are judged again. `title` and `unit` label the
-    progress bar.
-    """
-    if not (total := int(counts.sum())):
+    session: AnySession, title: str, unit: str, total: int, samples: Iterable[Row]
+) -> Iterator[tuple[Row, Row]]:
+    """Yields each of the `total` samples with its verdict. They carry their own problems, and are
+    read only as they are needed. `title` and `unit` label the progress bar."""
+    if not total:
         return
     settings = reference_settings(session.settings.verify)
-    remaining = counts.copy()
-    # The ids of the samples judged so far, for each row that still has samples left.
-    judged: dict[int, set[str]] = {}
     with session.report.stage(title, total, unit) as stage:
-        for sample, verdict in _verdicts(session, title, settings, samples, counts, remaining):
-            row = sample["index"]
-            # A sample that was judged again after a crash may arrive twice.
-            if not remaining[row] or sample["sample_id"] in judged.get(row, ()):
-                continue
-            judged.setdefault(row, set()).add(sample["sample_id"])
-            remaining[row] -= 1
+        for sample, verdict in _verdicts(session, title, settings, total, samples):
             stage.advance()
-            if not remaining[row]:
-                del judged[row]
             yield sample, verdict
 
 
 def _verdicts(
-    session: AnySession,
-    title: str,
-    settings: VerifySettings,
-    samples: Callable[[npt.NDArray[np.bool_]], Iterator[dict[str, Any]]],
-    counts: npt.NDArray[np.int64],
-    remaining: npt.NDArray[np.int64],
-) -> Iterator[tuple[dict[str, Any], dict[str, Any]]]:
-    """Judges samples in this process if there is no Ray session, and otherwise in passes on Ray.
-
-    `remaining` counts each row's samples that lack a verdict. The caller lowers it as verdicts
-    arrive, and the passes repeat until it is all zero.
-    """
+    session: AnySession, title: str, settings: VerifySettings, total: int, samples: Iterable[Row]
+) -> Iterator[tuple[Row, Row]]:
     if isinstance(session, InProcessSession):
-        return judge_here(settings, samples(counts > 0))
-    from haloforge.runtime.sampling import judging, verifiers
+        yield from judge_here(settings, samples)
+        return
+    from haloforge.runtime.sampling import committing  # This imports Ray.
 
-    def num_remaining() -> int:
-        return int(remaining.sum())
-
-    def reader_of_next_pass() -> judging.StoredRows:
-        rows_of_pass = _first(remaining > 0, counts, judging.PASS_ROWS)
-        return partial(samples, rows_of_pass)
-
-    # The dictionary of problems is empty, because each sample carries its own problem.
-    return verifiers.judge_stored(session, title, settings, {}, num_remaining, reader_of_next_pass)
+    for each in committing.judge_each(session, title, settings, {}, samples, total):
+        yield each.sample, each.verdict
+    session.verifiers.release()  # The tasks that read the files again need their CPUs.
 
 
 def problems_in(
@@ -140,19 +105,6 @@ def problems_in(
         if not is_public(row):
             row = to_native_format(row, place)
         yield number, problem_in(given_fields(row), place)
-
-
-def _first(
-    pending: npt.NDArray[np.bool_], counts: npt.NDArray[np.int64], max_samples: int
-) -> npt.NDArray[np.bool_]:
-    """Returns a mask of the rows for the next judging pass: the first rows in the mask `pending`,
-    with about `max_samples` samples in total."""
-    rows = np.flatnonzero(pending)
-    num_fitting = int(np.searchsorted(counts[rows].cumsum(), max_samples, "right"))
-    rows = rows[: max(1, num_fitting)]
-    wanted = np.zeros(rows[-1] + 1, np.bool_)
-    wanted[rows] = True
-    return wanted
 
 
 def _fault(sample: dict[str, Any], verdict: dict[str, Any]) -> tuple[Kind, str] | None:

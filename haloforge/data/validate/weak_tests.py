@@ -9,7 +9,6 @@ earlier steps by row number: `found.bad` marks the invalid rows, and `found.warn
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
-from functools import partial
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -71,10 +70,9 @@ def find_weak(
             len(_programs(problem, with_mutants=strength)) if runs_programs else 0
         )
     mutants_by_row: dict[int, list[_MutantResult]] = {}
-    samples_of_rows = partial(_samples, tuple(files), strength)
-    for sample, verdict in judge_each(
-        session, "wrong programs", "programs", programs_per_row, samples_of_rows
-    ):
+    samples = _samples(files, strength, programs_per_row > 0)
+    total = int(programs_per_row.sum())
+    for sample, verdict in judge_each(session, "wrong programs", "programs", total, samples):
         row = sample["index"]
         problem_id = verdict["problem_id"]
         outcome = verdict["outcome"]

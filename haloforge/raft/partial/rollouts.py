@@ -7,9 +7,8 @@ them.
 Version N of the policy is the result of cycle N. A group's deadline is the last cycle that may
 train on it before its oldest token is more than `max_staleness` cycles old.
 
-A `RolloutStream` sends requests to the engines, and their completions to the verifiers, which are
-the Ray actors that run the tests. `GroupQueue` is the queue in memory. `QueueFolder` stores its
-samples, and a record of the groups that each cycle took, so that a killed run can resume.
+`GroupQueue` is the queue in memory. `QueueFolder` stores its samples, and a record of the groups
+that each cycle took, so that a killed run can resume.
 """
 
 import threading
@@ -20,8 +19,6 @@ from functools import lru_cache, partial
 from typing import Any
 
 import pyarrow as pa
-from ray.actor import ActorHandle
-from ray.exceptions import RayError
 
 from haloforge.console.progress import Stage
 from haloforge.errors import InfraError
@@ -30,29 +27,24 @@ from haloforge.raft import curriculum
 from haloforge.raft.curriculum import CyclePlan
 from haloforge.raft.partial.queue import GroupQueue, JudgedRow, QueuedGroup
 from haloforge.raft.partial.storage import QueueFolder, copy_groups, sampled_versions, staleness_of
+from haloforge.raft.partial.stream import PartialRollouts
 from haloforge.raft.policies import Policies
 from haloforge.raft.rollouts import Rollouts, in_background_thread
 from haloforge.raft.sampler import CycleSampler
-from haloforge.rollout.stage import Requests
+from haloforge.rollout.pool import EnginePool
+from haloforge.rollout.requests import Requests
 from haloforge.runtime.prompts import encode_prompts
 from haloforge.runtime.recovery import require_nodes, surviving_node_loss
 from haloforge.runtime.sampling.committing import SampleStore
 from haloforge.runtime.sampling.engine_load import measuring_load
-from haloforge.runtime.sampling.engine_source import record_policy_check
+from haloforge.runtime.sampling.engine_source import checked_engines
 from haloforge.runtime.sampling.engine_watch import EngineWatch
-from haloforge.runtime.sampling.judging import cause_of
-from haloforge.runtime.sampling.rollout_stream import RolloutStream
-from haloforge.runtime.sampling.verifiers import RayVerifiers
 from haloforge.schema import SAMPLE_SCHEMA, VERDICT_SCHEMA, Outcome, Problem
 from haloforge.schema.sample import EndReason
 from haloforge.store.layout import CycleFolder
 from haloforge.store.shards import Judged, ShardWriter
-from haloforge.verify.workers.pool import NoVerifierError
 
-_POLL_S = 0.1  # The interval at which newly judged samples are collected.
 _CHECK_S = 2.0  # The interval at which the engines are checked for restarts and lost nodes.
-# The run stops if it loses all verifiers this many times without judging a sample in between.
-_MAX_EMPTY_POOLS = 3
 
 
 class PartialSampler(CycleSampler):
@@ -69,10 +61,9 @@ class PartialSampler(CycleSampler):
         num_cached_batches = 2 * run.config.max_staleness + 2
         self._cached_problems_by_id = lru_cache(num_cached_batches)(self._problems_by_id)
         self._queue = self._empty_queue(cycle=0)  # The first cycle restores the real queue.
-        self._stream: RolloutStream | None = None
+        self._stream: PartialRollouts | None = None
         self._version = 0
         self._known_restarts = 0
-        self._empty_pools = 0  # How often all verifiers were lost since the last judged sample.
 
     def policy(self, cycle: int) -> Policy:
         """Returns the policy that the engines use while `cycle` waits for its groups."""
@@ -122,7 +113,7 @@ class PartialSampler(CycleSampler):
             except InfraError as error:  # The next cycle recovers, or raises the error again.
                 self._session.report.say(f"raft: sampling stopped during training: {error}")
 
-        stream.begin_phase(self._verifiers())
+        self._session.verifiers.start(self.run.samples_in_cycle)
         with in_background_thread(collect, stop):
             yield
             stop.set()
@@ -155,9 +146,7 @@ class PartialSampler(CycleSampler):
         if self._folder.has_record(queue.cycle):
             recorded = self._folder.groups_of(queue.cycle).taken
 
-        stream = self._resumed_stream(policy)
-        # Check that the engines loaded the policy, and record their restarts and their load.
-        record_policy_check(session, stream.pool, folder, self._title)
+        stream = self._resumed_stream(checked_engines(session, policy, folder, self._title))
         with (
             EngineWatch(session, stream.pool, folder, self._title),
             measuring_load(session, stream.pool, folder, self._title),
@@ -173,38 +162,29 @@ class PartialSampler(CycleSampler):
         it has `recorded` groups, exactly those must be complete."""
         num_complete = min(self._groups_per_cycle, sum(map(queue.is_complete, queue.groups)))
         stage.advance(num_complete - stage.done, f"{len(queue.groups)} in the queue")
-        # Persistent trainers may save now, because the engines no longer need the disk.
-        if self._session.trainer_pool:
-            self._session.trainer_pool.begin_saving()
+        self._session.trainers.begin_saving()
         if recorded:
             return all(map(queue.is_complete, recorded))
         return bool(queue.choose())
 
-    def _resumed_stream(self, policy: Policy) -> RolloutStream:
-        """Returns a stream that samples from `policy`. If the engines are new, all unfinished
-        samples start again from the beginning."""
-        # Reading `fleet` raises an error if no node can run verifiers, before any engine starts.
-        _ = self._session.fleet
-        pool = self._session.engines(policy)
+    def _resumed_stream(self, pool: EnginePool) -> PartialRollouts:
+        """Returns a stream that samples from the pool's policy. If the engines are new, all
+        unfinished samples start again from the beginning."""
+        run = self.run
         self._version = self._queue.cycle - 1
         self._known_restarts = pool.restarts()
         pool.resume(self._version)
         if self._stream and self._stream.pool is pool:
-            self._stream.begin_phase(self._verifiers())
+            self._session.verifiers.start(run.samples_in_cycle)
             return self._stream
-        self._stream = RolloutStream(self._session, pool, self.run.sampling, self._verifiers())
+        self._stream = PartialRollouts(
+            self._session, pool, run.sampling, run.problems, run.samples_in_cycle
+        )
         for number in self._queue.groups:
             self._submit(self._stream, number)
         return self._stream
 
-    def _verifiers(self) -> list[ActorHandle]:
-        session = self._session
-        verifiers = RayVerifiers(session, session.settings.verify).persistent(session.fleet)
-        # With partial rollouts, the verifiers always stay alive from one cycle to the next.
-        assert verifiers is not None
-        return verifiers.actors
-
-    def _collect(self, stream: RolloutStream, until: Callable[[], bool]) -> None:
+    def _collect(self, stream: PartialRollouts, until: Callable[[], bool]) -> None:
         """Begins groups and commits their samples until `until()` is true. Raises InfraError if the
         stream's workers are lost."""
         queue = self._queue
@@ -216,9 +196,8 @@ class PartialSampler(CycleSampler):
                 if time.monotonic() - checked_at > _CHECK_S:
                     self._check_engines(stream)
                     checked_at = time.monotonic()
-                time.sleep(_POLL_S)
 
-    def _begin_groups(self, stream: RolloutStream, queue: GroupQueue) -> None:
+    def _begin_groups(self, stream: PartialRollouts, queue: GroupQueue) -> None:
         """Begins enough groups for one cycle, and more while the engines have spare capacity."""
         while queue.may_begin(self._version):
             has_enough_for_cycle = len(queue.groups) >= self._groups_per_cycle
@@ -226,29 +205,17 @@ class PartialSampler(CycleSampler):
                 return
             self._submit(stream, queue.begin(self._version))
 
-    def _advance(self, stream: RolloutStream, shards: ShardWriter) -> None:
-        """Adds the newly judged samples to the queue, and starts new verifiers if all are lost."""
+    def _advance(self, stream: PartialRollouts, shards: ShardWriter) -> None:
+        """Adds the newly judged samples to the queue."""
         try:
             for judged in stream.advance():
                 self._add(judged, shards)
-                self._empty_pools = 0
                 self._session.outages.progressed()
-        except NoVerifierError:
-            self._empty_pools += 1
-            if self._empty_pools >= _MAX_EMPTY_POOLS:
-                raise InfraError(
-                    f"{self._title} stopped: no node has room for a verifier; free some CPUs or "
-                    "add a node, and repeat the command to resume"
-                ) from None
-            self._session.report.say(f"{self._title}: no verifier is left; starting new ones")
-            assert self._session.verifier_pool is not None
-            self._session.verifier_pool.stop()
-            stream.begin_phase(self._verifiers())
-        except (RayError, InfraError) as error:
+        except InfraError:
             self._stream = None  # The stream may have lost track of a sample.
-            raise cause_of(error, self._title) from None
+            raise
 
-    def _check_engines(self, stream: RolloutStream) -> None:
+    def _check_engines(self, stream: PartialRollouts) -> None:
         """Sends the policy again if an engine has restarted, because that engine holds its requests
         until it has the policy."""
         require_nodes(self._session.placement.engine_nodes, self._title)
@@ -257,7 +224,7 @@ class PartialSampler(CycleSampler):
             self._known_restarts = restarts
             stream.pool.resume(self._version)
 
-    def _submit(self, stream: RolloutStream, number: int) -> None:
+    def _submit(self, stream: PartialRollouts, number: int) -> None:
         """Requests the unfinished samples of the group with this number."""
         settings = self._session.settings
         problem = self._problem(number)

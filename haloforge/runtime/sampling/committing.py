@@ -6,32 +6,29 @@ Samples are stored in the same way whether they come from engines, from a server
 problems' reference solutions.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
-from functools import partial
 from pathlib import Path
-from typing import Any
 
 import pyarrow as pa
 
 from haloforge.console.progress import Stage
-from haloforge.runtime.sampling.judging import StoredRows, VerdictCounter
-from haloforge.runtime.sampling.verifiers import Problems, judge_each
+from haloforge.runtime.sampling.stream import Request, SampleStream
 from haloforge.runtime.session import Session
-from haloforge.schema import Outcome, Problem, Sample
+from haloforge.schema import VERDICT_SCHEMA, Outcome, Problem
 from haloforge.store.shards import (
+    Judged,
     ShardWriter,
     archive_corrupt,
-    committed_ids,
     lost_ids,
     read_judged,
     unplayed_ids,
 )
 from haloforge.verify.settings import VerifySettings
+from haloforge.verify.workers.queue import Row
 
-COUNTED = ["sample_id", "problem_id", "index", "num_tokens"]
-"""The columns of a table of samples that the progress bar and the metrics need."""
+_COUNTED = ["sample_id", "problem_id", "index", "num_tokens"]
 
 
 class Committer:
@@ -40,25 +37,35 @@ class Committer:
 
     def __init__(self, session: Session, shards: ShardWriter, stage: Stage, tested: bool) -> None:
         self.stage = stage
-        self._observer = session.observer
+        self._session = session
         self._shards = shards
-        self._counter = VerdictCounter(session, stage, tested)
+        self._tested = tested
+        self._num_good = 0
 
-    def add(self, sample: dict[str, Any], verdict: dict[str, Any]) -> None:
+    def add(self, sample: Row, verdict: Row) -> None:
         self._shards.add(sample, verdict)
         self._count(sample, verdict)
 
-    def add_tables(self, samples: pa.Table, verdicts: pa.Table) -> None:
-        """Adds a table of samples with the table of their verdicts. Texts and tokens are not
+    def add_table(self, samples: pa.Table, verdicts: Sequence[Row]) -> list[Row]:
+        """Adds a table of samples, and returns their ids and lengths. Texts and tokens are not
         converted to Python objects, because all samples of a run pass through the driver."""
-        self._shards.add_tables(samples, verdicts)
-        counted = samples.select(COUNTED).to_pylist()
-        for sample, verdict in zip(counted, verdicts.to_pylist(), strict=True):
+        if verdicts:
+            self._shards.add_tables(samples, pa.Table.from_pylist(verdicts, VERDICT_SCHEMA))
+        counted: list[Row] = samples.select(_COUNTED).to_pylist()
+        for sample, verdict in zip(counted, verdicts, strict=True):
             self._count(sample, verdict)
+        return counted
 
-    def _count(self, sample: dict[str, Any], verdict: dict[str, Any]) -> None:
-        self._observer.judged(sample, verdict)
-        self._counter.add(sample, verdict)
+    def _count(self, sample: Row, verdict: Row) -> None:
+        self._session.observer.judged(sample, verdict)
+        # A verdict shows that the run works again, if it was waiting after the loss of a node.
+        self._session.outages.progressed()
+        outcome = verdict["outcome"]
+        if outcome == Outcome.INFRA_ERROR:
+            self._session.report.failed(verdict["diagnostics"], sample["sample_id"])
+        self._num_good += outcome == Outcome.PASSED if self._tested else verdict["compiled"]
+        good = f"{self._num_good} {'passed' if self._tested else 'compile'}"
+        self.stage.advance(1, f"{good} since it resumed" if self.stage.resumed else good)
 
 
 @dataclass(frozen=True)
@@ -84,12 +91,30 @@ class SampleStore:
             self.session.report.say(
                 f"{self.title}: {manifest} or one of its shards is damaged; they are regenerated"
             )
-        unjudged_ids = frozenset(lost_ids(self.folder))
-        if unjudged_ids:
-            problems = self.needed(
-                {row["problem_id"] for row in _samples_with_ids(self.folder, unjudged_ids)}
-            )
-            judge_again(self.session, self.folder, problems, self.title, self.verify)
+        # An episode that an infrastructure error cut short has nothing to judge.
+        ids = lost_ids(self.folder) - unplayed_ids(self.folder)
+        if not ids:
+            return
+        report = self.session.report
+        stored = (row.sample for row in read_judged(self.folder))
+        lost = [sample for sample in stored if sample["sample_id"] in ids]
+        # Without its `end_reason`, an episode counts as judged again rather than as played again.
+        lost = [sample | {"end_reason": None} for sample in lost]
+        problems = {
+            name: self.problems[name]
+            for name in {each["problem_id"] for each in lost}
+            if name in self.problems
+        }
+        with (
+            ShardWriter(self.folder) as shards,
+            report.stage(f"{self.title}: judging again", len(ids), "samples") as stage,
+        ):
+            for each in judge_each(self.session, self.title, self.verify, problems, lost, len(ids)):
+                shards.add(each.sample, each.verdict)
+                self.session.observer.judged(each.sample, each.verdict)
+                if each.verdict["outcome"] == Outcome.INFRA_ERROR:
+                    report.failed(each.verdict["diagnostics"], each.sample["sample_id"])
+                stage.advance()
 
     @contextmanager
     def committing(self, total: int, done: int = 0) -> Iterator[Committer]:
@@ -104,57 +129,21 @@ class SampleStore:
                 stage.already(done)
             yield Committer(self.session, shards, stage, self.has_tests)
 
-    def judge(self, samples: Sequence[Sample]) -> None:
-        """Judges and commits the `samples` that are not committed yet."""
-        done = committed_ids(self.folder)
-        rows = {
-            sample.sample_id: sample.model_dump()
-            for sample in samples
-            if sample.sample_id not in done
-        }
-        if not rows:
-            return
-        problems = self.needed({row["problem_id"] for row in rows.values()})
-        # `judge_each` takes a function that returns the samples, and not the samples themselves.
-        read: StoredRows = partial(list, [*rows.values()])
-        with self.committing(len(rows)) as committer:
-            for sample, verdict in judge_each(
-                self.session, self.title, self.verify, problems, rows=read, total=len(rows)
-            ):
-                committer.add(rows[sample["sample_id"]], verdict)
 
-    def needed(self, names: set[str]) -> dict[str, Problem]:
-        """Returns the problems whose ids are in `names`. Verifiers get only the problems that they
-        need, because tests may take gigabytes."""
-        return {name: self.problems[name] for name in names if name in self.problems}
-
-
-def judge_again(
+def judge_each(
     session: Session,
-    folder: Path,
-    problems: Problems,
     title: str,
-    verify: VerifySettings,
-) -> None:
-    """Judges the samples in `folder` whose verdict is an infrastructure error, and replaces their
-    verdicts. A sample that gets such an error again is retried when the run is next resumed."""
-    # A multi-turn episode that an infrastructure error cut short ("unplayed") has nothing to judge.
-    ids = lost_ids(folder) - unplayed_ids(folder)
-    if not ids:
-        return
-    with (
-        ShardWriter(folder) as shards,
-        session.report.stage(f"{title}: judging again", len(ids), "samples") as stage,
-    ):
-        rows = partial(_samples_with_ids, folder.resolve(), frozenset(ids))
-        for row, verdict in judge_each(session, title, verify, problems, rows, len(ids)):
-            shards.add(row, verdict)
-            session.observer.judged(row, verdict)
-            if verdict["outcome"] == Outcome.INFRA_ERROR:
-                session.report.failed(verdict["diagnostics"], row["sample_id"])
-            stage.advance()
-
-
-def _samples_with_ids(folder: Path, ids: frozenset[str]) -> Iterator[dict[str, Any]]:
-    """Yields the committed samples whose ids are in `ids`."""
-    return (row.sample for row in read_judged(folder) if row.sample["sample_id"] in ids)
+    settings: VerifySettings,
+    problems: Mapping[str, Problem],
+    samples: Iterable[Row],
+    num_samples: int,
+) -> Iterator[Judged]:
+    """Judges samples that already have their completions, and yields each once, in any order. A
+    sample's problem is in `problems`, unless the sample has it as JSON."""
+    requests = (
+        Request(sample, None if sample.get("problem") else problems.get(sample["problem_id"]))
+        for sample in samples
+    )
+    with session.verifiers.queue(settings, problems.values(), num_samples) as verifiers:
+        for judged in SampleStream(verifiers, title).run(requests):
+            yield from judged

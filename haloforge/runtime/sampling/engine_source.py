@@ -1,47 +1,32 @@
-"""Generates samples with the run's engines.
-
-Single-turn completions stream through Ray Data (`ray_data_pass.py`). Multi-turn episodes run inside
-verifier actors, which call the engines (`episodes.py`).
-
-A job describes the samples that a folder should hold. The base class `SampleSource` finds those
-that are missing (`PendingSamples`) and calls `_generate`.
-
-A job may have a budget of tokens or time.
-"""
+"""Generates samples with the run's engines, within the job's budget of tokens or time."""
 
 import time
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
-from itertools import compress
 from pathlib import Path
 
 from haloforge.files.jsonl import View
+from haloforge.model.policy import Policy
 from haloforge.model.probe import store_check
 from haloforge.rollout.budget import Budget, read_budget
 from haloforge.rollout.dispatch import prefix_order
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.pool import EnginePool
-from haloforge.rollout.stage import pass_requests
 from haloforge.runtime.prompts import encode_prompts, require_context
 from haloforge.runtime.recovery import require_nodes
-from haloforge.runtime.sampling import judging
-from haloforge.runtime.sampling.committing import COUNTED, Committer, SampleStore
+from haloforge.runtime.sampling.committing import Committer, SampleStore
+from haloforge.runtime.sampling.dataset import SamplingPass, max_pass_requests
 from haloforge.runtime.sampling.engine_load import measuring_load
 from haloforge.runtime.sampling.engine_watch import EngineWatch
-from haloforge.runtime.sampling.episodes import EpisodePass
-from haloforge.runtime.sampling.judging import verifier_metrics_callback
-from haloforge.runtime.sampling.ray_data_pass import SamplingPass
+from haloforge.runtime.sampling.episodes import EngineEpisodes
 from haloforge.runtime.sampling.source import PendingSamples, SampleSource, SamplingJob, Shortfall
-from haloforge.runtime.sampling.verifiers import RayVerifiers
 from haloforge.runtime.session import Session
 from haloforge.schema import Problem
 from haloforge.store.repairs import later_attempts
 from haloforge.store.shards import generated_tokens, working_seconds
 from haloforge.tasks.repair import asked_again
-
-_SAMPLES_PER_VERIFIER = 64
-"""Another verifier is worth its startup time only if it gets at least this many samples."""
+from haloforge.verify.workers.pool import new_assignment
 
 
 def generate_and_judge(session: Session, job: SamplingJob) -> bool:
@@ -103,8 +88,10 @@ class EngineSource(SampleSource):
         used up."""
         session = self.session
         job = pending.job
-        pool = _engines(session, job, pending.num_missing)
+        is_first_round = not (job.first or job.repairs)
+        pool = checked_engines(session, job.policy, job.folder, job.title, is_first_round)
         budget = _budget_left(job)
+        done_before = pending.done.count
         run_pass = self._episode_pass if job.sampling.episodes else self._completion_pass
 
         def one_pass(committer: Committer) -> Iterator[None]:
@@ -113,9 +100,8 @@ class EngineSource(SampleSource):
             require_nodes(session.placement.engine_nodes, job.title)
             for _ in run_pass(pending, pool, budget, committer):
                 committer.stage.note = watch.note
-                # The trainers put off saving their optimizer state until the engines are sampling.
-                if session.trainer_pool:
-                    session.trainer_pool.begin_saving()
+                if pending.done.count > done_before:
+                    session.trainers.begin_saving()
                 yield
 
         with (
@@ -127,86 +113,48 @@ class EngineSource(SampleSource):
     def _episode_pass(
         self, pending: PendingSamples, pool: EnginePool, budget: Budget, committer: Committer
     ) -> Iterator[None]:
-        episodes = EpisodePass(
-            store=pending.store,
-            requests=pending.requests,
-            done=pending.done,
-            pool=pool,
-            sampling=pending.job.sampling,
-            budget=budget,
-            stop=pending.job.stop,
-        )
-        return episodes.commit(committer)
+        verifiers = pending.episode_queue()
+        episodes = EngineEpisodes(self.session, pool, pending.job.sampling, verifiers, budget)
+        return pending.stream(pending.missing(episodes), verifiers, committer)
 
     def _completion_pass(
         self, pending: PendingSamples, pool: EnginePool, budget: Budget, committer: Committer
     ) -> Iterator[None]:
-        """Runs one pass of single-turn completions, and yields after each committed block."""
         job = pending.job
-        verify = pending.store.verify
-        max_requests = pass_requests(pool)
-        # A pass of repairs stays small, because each repair has a prompt of its own.
-        if not job.repairs:
-            max_requests = max(judging.PASS_ROWS, max_requests)
-        # The fleet is the size of the verifier pool. `persistent` holds verifiers that outlive the
-        # pass, or is None if Ray Data is to start its own.
-        fleet = self.session.fleet
-        persistent = RayVerifiers(self.session, verify).persistent(fleet)
-        if persistent:
-            fleet = replace(fleet, min_actors=len(persistent.actors))
         this_pass = SamplingPass(
             title=job.title,
-            numbers=pending.done.left(max_requests),
+            numbers=pending.done.left(max_pass_requests(pool, has_own_prompts=bool(job.repairs))),
             requests=pending.requests,
+            problems=pending.store.problems,
             pool=pool,
             sampling=job.sampling,
             budget=budget,
-            problems=pending.store.problems,
-            verify=verify,
-            fleet=fleet,
-            custom_source=verify.custom_source(),
-            persistent=persistent,
+            verifiers=self.session.verifiers.start(pending.num_missing),
+            assignment=new_assignment(pending.store.verify),
         )
         # Do not store this generator in a variable. After an error, the variable would keep Ray
         # Data's execution open until after Ray has shut down.
-        for samples, verdicts in this_pass.judged(
-            verifier_metrics_callback(self.session, fleet), job.stop
-        ):
-            rows = samples.select(COUNTED).to_pylist()
-            # `add` returns false for a sample that is already stored, which is then dropped.
-            is_new = [pending.done.add(row["problem_id"], row["index"]) for row in rows]
-            committer.add_tables(samples.filter(is_new), verdicts.filter(is_new))
-            budget.tokens -= sum(row["num_tokens"] for row in compress(rows, is_new))
+        for block in this_pass.blocks():
+            for work in block.work:
+                self.session.observer.verifier_worked(work)
+            for sample in committer.add_table(block.samples, block.verdicts):
+                pending.done.add(sample["problem_id"], sample["index"])
+                budget.tokens -= sample["num_tokens"]
             yield
 
 
-def _engines(session: Session, job: SamplingJob, num_samples: int) -> EnginePool:
-    """Returns the engines, with the job's policy loaded and checked. Also raises the initial number
-    of verifiers, so that they keep up with engines on GPUs."""
-    # Reading `fleet` raises an error if no node may verify. Fail before the engines start.
-    _ = session.fleet
-    pool = session.engines(job.policy)
-    # The policy is checked only once per cycle, in its first round of sampling. In later rounds,
-    # `job.first`, the index of a problem's first sample, is above 0.
-    is_first_round = not (job.first or job.repairs)
-    if is_first_round:
-        record_policy_check(session, pool, job.folder, job.title)
-    num_verifiers = num_samples // _SAMPLES_PER_VERIFIER
-    if num_verifiers > 1 and session.placement.gpus_per_engine:
-        # Start with a large pool, because Ray Data would grow it by only a third at a time.
-        session.verifiers = max(session.verifiers, min(num_verifiers, session.fleet.max_actors))
-    return pool
-
-
-def record_policy_check(session: Session, pool: EnginePool, folder: Path, title: str) -> None:
-    """Reports whether the engines have loaded the policy correctly, and stores the result in
-    `folder`. It compares their log-probabilities with the trainer's on a fixed text, the probe."""
-    if not session.settings.rollout.check_policy or pool.policy.probe is None:
-        return
-    check = pool.policy_check()
-    if check:
+def checked_engines(
+    session: Session, policy: Policy, folder: Path, title: str, records_check: bool = True
+) -> EnginePool:
+    """Returns the engines with `policy` loaded. With `records_check`, it reports how well their
+    log-probabilities match the trainer's on the policy's probe, and stores that in `folder`."""
+    _ = session.fleet  # If no node may verify, fail before the engines start.
+    pool = session.engines.load(policy)
+    is_checked = records_check and session.settings.rollout.check_policy and policy.probe
+    if is_checked and (check := pool.policy_check()):
         session.report.detail(f"{title}: policy check: {check}")
         store_check(folder, check)
+    return pool
 
 
 def _repair_prompt(store: SampleStore, job: SamplingJob, number: int) -> Prompt:

@@ -1,14 +1,17 @@
-"""Uses the problems' reference solutions as samples, in place of a model's completions.
-
-The base class `SampleSource` finds the samples that a job still lacks, and calls `_generate` to
-produce, judge and store (commit) them. A `Shortfall` counts the samples that could not be produced.
-"""
+"""Uses the problems' reference solutions as samples, in place of a model's completions."""
 
 from collections.abc import Iterator
 from dataclasses import replace
 
-from haloforge.runtime.sampling.source import PendingSamples, SampleSource, SamplingJob, Shortfall
-from haloforge.schema.sample_blocks import Rows
+from haloforge.runtime.sampling.committing import Committer
+from haloforge.runtime.sampling.source import (
+    PendingSamples,
+    SampleSource,
+    SamplingJob,
+    Shortfall,
+    written,
+)
+from haloforge.runtime.sampling.stream import Request
 from haloforge.tasks.task import Task
 
 REFERENCE = "reference"
@@ -34,11 +37,14 @@ class ReferenceSource(SampleSource):
         return super().fill(replace(job, only=solved, sampling=one_turn))
 
     def _generate(self, pending: PendingSamples, shortfall: Shortfall) -> None:
-        pending.commit(lambda committer: pending.judge_arriving(_references(pending), committer))
+        def one_pass(committer: Committer) -> Iterator[None]:
+            with pending.completion_queue() as verifiers:
+                yield from pending.stream(map(_solved, pending.missing()), verifiers, committer)
+
+        pending.commit(one_pass)
 
 
-def _references(pending: PendingSamples) -> Iterator[Rows]:
-    """Yields a batch of one row for each missing sample, with the reference as its completion."""
-    for missing in pending.missing():
-        text = Task(missing.problem).reference_completion() or ""
-        yield [missing.sample(text, REFERENCE).model_dump()]
+def _solved(request: Request) -> Request:
+    assert request.problem is not None
+    request.sample |= written(Task(request.problem).reference_completion() or "", REFERENCE)
+    return request

@@ -1,7 +1,7 @@
 """Gets the replies of an episode from a server.
 
 An episode is played in a verifier actor, but only the driver has the client for the server, so a
-relay actor passes each request on. `ServedEpisodePass` schedules the episodes on the driver,
+relay actor passes each request on. `ServedEpisodes` begins the episodes on the driver,
 `ServedAgent` is sent to the verifiers, and it creates one `ServedChatModel` for each episode.
 
 Each reply is logged. An episode that starts over therefore repeats only its commands, and no turn
@@ -23,11 +23,13 @@ from haloforge.client.background import BackgroundClient, ChatRequest
 from haloforge.client.replies import calls_in, reasoning_in
 from haloforge.episodes.chat import ChatReply, EpisodeJob, NoReplyError
 from haloforge.episodes.episode import EpisodeSetup
-from haloforge.runtime.sampling.episodes import EpisodeScheduler
-from haloforge.runtime.sampling.judging import ProcessDiedError
+from haloforge.errors import ProcessDiedError
+from haloforge.runtime.sampling.episodes import Episodes
+from haloforge.runtime.sampling.stream import Request
 from haloforge.schema import Message
 from haloforge.schema.sample import EndReason
 from haloforge.tasks.tools import CALLS, TOOL, TOOLS, tools_in
+from haloforge.verify.workers.actor_queue import ActorQueue
 
 _SENT_FIELDS = ("role", "content", "tool_call_id", TOOLS)
 _WORD = re.compile(r"[A-Za-z]+")
@@ -45,7 +47,7 @@ class ServedAgent:
     setup: EpisodeSetup
 
     def chat_model(self, job: EpisodeJob) -> "ServedChatModel":
-        return ServedChatModel(self.model, self._ask, job.sample["sample_id"])
+        return ServedChatModel(self.model, self._ask, job.sample_id)
 
     def _ask(self, request: ChatRequest) -> Answer | None:
         try:
@@ -135,18 +137,24 @@ class ServedChatModel:
         return {"policy": self.model, "sampling": "", "num_tokens": num_tokens}
 
 
-@dataclass
-class ServedEpisodePass(EpisodeScheduler):
-    """Schedules one episode for each missing sample, with a model on a server."""
+class ServedEpisodes(Episodes):
+    """Begins episodes with a model on a server. At most `max_running` run at once, which keeps the
+    number of unfinished episodes small if the token budget runs out."""
 
-    agent: ServedAgent
-    client: BackgroundClient
-    max_running: int
-    """The maximum number of episodes that run at once. It keeps the number of unfinished episodes
-    small if the token budget runs out."""
+    def __init__(
+        self,
+        agent: ServedAgent,
+        verifiers: ActorQueue[Request],
+        client: BackgroundClient,
+        max_running: int,
+    ) -> None:
+        super().__init__(agent, verifiers)
+        self._client = client
+        self._max_running = max_running
 
-    def _agent(self) -> ServedAgent:
-        return self.agent
+    @property
+    def is_exhausted(self) -> bool:
+        return self._client.is_exhausted
 
-    def _may_begin(self, num_running: int) -> bool:
-        return num_running < self.max_running and not self.client.is_exhausted
+    def _model_has_room(self, num_running: int) -> bool:
+        return num_running < self._max_running

@@ -7,14 +7,12 @@ Two settings limit tokens: `answer_tokens` applies to one reply, and `max_tokens
 all requests together.
 """
 
-from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
+from collections import Counter
+from collections.abc import Iterator
 from concurrent.futures import FIRST_COMPLETED, Future, wait
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
-from itertools import islice
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from urllib.parse import urlsplit
 
 from haloforge.client.answer_log import CUT_OFF, Answer, Answers
@@ -23,30 +21,26 @@ from haloforge.client.background import BackgroundClient, ChatRequest
 from haloforge.client.relay import relay_to
 from haloforge.client.requests import RequestCounts
 from haloforge.config.generate import GenerateSettings
-from haloforge.errors import InputError, raise_if_stopped
+from haloforge.errors import InputError
 from haloforge.rollout.settings import Sampling
 from haloforge.runtime.sampling.committing import Committer
 from haloforge.runtime.sampling.episodes import episode_setup
-from haloforge.runtime.sampling.served_episodes import ServedAgent, ServedEpisodePass
+from haloforge.runtime.sampling.served_episodes import ServedAgent, ServedEpisodes
 from haloforge.runtime.sampling.source import (
-    MissingSample,
     PendingSamples,
     SampleSource,
-    SamplingJob,
     Shortfall,
-    external_policy,
+    written,
 )
-from haloforge.runtime.session import Session
-from haloforge.schema import Sample, digest
-from haloforge.schema.sample_blocks import Rows
+from haloforge.runtime.sampling.stream import Generator, Request
+from haloforge.schema import digest
 from haloforge.store.remote import upload_if_remote
-from haloforge.store.shards import read_judged
 from haloforge.tasks.task import Task
 from haloforge.verify.extraction.blocks import answer_text
+from haloforge.verify.workers.queue import Row
 
 # This is the finish reason of a reply that the server's content filter has ended.
 _FILTERED = "content_filter"
-_POLL_S = 0.1
 
 
 @dataclass(frozen=True)
@@ -72,52 +66,6 @@ class ModelServer:
         """A digest of the model's name. It leaves out the address, because a server may move while
         a run is stopped."""
         return digest("served", self.backend.model)
-
-    def samples(
-        self,
-        session: Session,
-        requested: Sequence[MissingSample],
-        system: str | None,
-        sampling: Sampling,
-        folder: Path,
-        title: str,
-        spent: int = 0,
-    ) -> tuple[list[Sample], RequestCounts]:
-        """Gets the `requested` samples from the server. Returns the samples that arrived, and
-        statistics of the requests.
-
-        Only the log of replies is kept in `folder`, not the samples. `system` is the system prompt,
-        `title` labels the progress bar, and `spent` is the part of the token budget that is already
-        used.
-        """
-        source = ServerSource(session, self, system, spent_tokens=spent, log_folder=folder)
-        # A job needs a policy, so the served model gets a placeholder that has no weights.
-        policy = external_policy(self.backend.model, self.digest)
-        problems = [missing.problem for missing in requested]
-        # A job covers one run, cycle and sample index, so the requests are grouped by those.
-        rounds = defaultdict[tuple[str, int, int], set[str]](set)
-        for missing in requested:
-            rounds[missing.run, missing.cycle, missing.position].add(missing.problem.problem_id)
-        with TemporaryDirectory() as scratch:
-            for (run, cycle, index), problem_ids in rounds.items():
-                job = SamplingJob(
-                    policy=policy,
-                    problems=problems,
-                    samples=1,
-                    sampling=sampling,
-                    run=run,
-                    cycle=cycle,
-                    folder=Path(scratch),
-                    title=title,
-                    first=index,
-                    only=problem_ids,
-                )
-                source.fill(job)
-            rows = {row.sample["sample_id"]: row.sample for row in read_judged(Path(scratch))}
-        samples = [
-            Sample(**rows[missing.sample_id]) for missing in requested if missing.sample_id in rows
-        ]
-        return samples, source.counts
 
     def sampling_as(self, sampling: Sampling, given: GenerateSettings) -> "ModelServer":
         """Returns a copy of this server whose requests use the engines' `sampling` settings.
@@ -153,9 +101,6 @@ class ServerSource(SampleSource):
     """The system prompt."""
     spent_tokens: int = 0
     """How many tokens of the limit `generate.max_tokens` were already used for other folders."""
-    log_folder: Path | None = None
-    """The folder for the log of replies. If this is None, replies are logged beside their
-    samples."""
     counts: RequestCounts = field(default_factory=RequestCounts, init=False)
     needs_answers: bool = field(default=False, kw_only=True)
     """Whether a reply that was cut off while it reasoned raises InputError, instead of being judged
@@ -166,7 +111,7 @@ class ServerSource(SampleSource):
         records why: the token budget ran out, or a request failed."""
         run_pass = self._episode_pass if pending.job.sampling.episodes else self._completion_pass
         has_sent_all = False
-        with self._client(self.log_folder or pending.job.folder) as client:
+        with self._client(pending.job.folder) as client:
 
             def one_pass(committer: Committer) -> Iterator[None]:
                 nonlocal has_sent_all
@@ -201,7 +146,9 @@ class ServerSource(SampleSource):
         self, pending: PendingSamples, client: BackgroundClient, committer: Committer
     ) -> Iterator[None]:
         """Runs one pass over the missing episodes, which are conversations of several turns."""
-        setup = episode_setup(self.session, pending.job.sampling, self.system)
+        setup = episode_setup(
+            self.session.settings.rollout.environment, pending.job.sampling, self.system
+        )
         if urlsplit(self.server.backend.url).hostname == "api.anthropic.com":
             self.session.report.warn(
                 f"{pending.job.title}: warning: Anthropic's OpenAI-compatible API does not cache "
@@ -211,62 +158,67 @@ class ServerSource(SampleSource):
         # Episodes run in the verifiers. The relay sends their requests through this process's
         # client, so that the API key and the log stay here.
         with relay_to(client) as relay:
-            episodes = ServedEpisodePass(
-                store=pending.store,
-                requests=pending.requests,
-                done=pending.done,
-                agent=ServedAgent(self.server.backend.model, relay, setup),
-                client=client,
-                max_running=self.server.settings.in_flight,
-                stop=pending.job.stop,
-            )
-            yield from episodes.commit(committer)
+            agent = ServedAgent(self.server.backend.model, relay, setup)
+            verifiers = pending.episode_queue()
+            episodes = ServedEpisodes(agent, verifiers, client, self.server.settings.in_flight)
+            yield from pending.stream(pending.missing(episodes), verifiers, committer)
 
     def _completion_pass(
         self, pending: PendingSamples, client: BackgroundClient, committer: Committer
     ) -> Iterator[None]:
         """Runs one pass over the missing samples that consist of a single reply."""
-        return pending.judge_arriving(self._arriving(pending, client), committer)
-
-    def _arriving(self, pending: PendingSamples, client: BackgroundClient) -> Iterator[Rows]:
-        """Sends the missing requests a few at a time, and yields lists of samples as the replies
-        arrive."""
-        unsent = pending.missing()
-        # At most this many requests are submitted and unanswered at a time. `in_flight` is the
-        # client's limit on concurrent requests, so the others wait in its queue.
-        window = 2 * self.server.settings.in_flight
-        awaited: dict[Future[Answer | None], MissingSample] = {}
-        finish_reasons = Counter[str]()
-        while True:
-            raise_if_stopped(pending.job.stop)
-            for missing in islice(unsent, window - len(awaited)):
-                messages = Task(missing.problem).prompt.served_turns(self.system)
-                awaited[client.submit(ChatRequest(missing.sample_id, messages))] = missing
-            if not awaited:
-                break
-            samples = []
-            for reply in wait(awaited, _POLL_S, FIRST_COMPLETED).done:
-                missing = awaited.pop(reply)
-                answer = reply.result()
-                if answer is not None:
-                    samples.append(self._sample(missing, answer).model_dump())
-                    finish_reasons[answer.finish] += 1
-            yield samples
-        if finish_reasons[_FILTERED]:
+        completions = _ServedCompletions(self, client)
+        with pending.completion_queue() as verifiers:
+            yield from pending.stream(pending.missing(completions), verifiers, committer)
+        reasons = completions.finish_reasons
+        if reasons[_FILTERED]:
             self.session.report.warn(
                 f"{pending.job.title}: warning: the server's content filter ended "
-                f"{finish_reasons[_FILTERED]} of {finish_reasons.total()} replies early; the "
-                "truncated replies are judged as they are"
+                f"{reasons[_FILTERED]} of {reasons.total()} replies early; the truncated replies "
+                "are judged as they are"
             )
 
-    def _sample(self, missing: MissingSample, answer: Answer) -> Sample:
-        if self.needs_answers and answer.finish == CUT_OFF and not answer_text(answer.text).strip():
+
+class _ServedCompletions(Generator):
+    """Gets single replies through `client`. A request that fails is dropped."""
+
+    def __init__(self, source: ServerSource, client: BackgroundClient) -> None:
+        # The client sends half of the window at once, so that it always has requests waiting.
+        super().__init__(window=2 * source.server.settings.in_flight)
+        self.finish_reasons = Counter[str]()
+        self._source = source
+        self._client = client
+        self._awaited: dict[Future[Answer | None], Request] = {}
+
+    @property
+    def num_in_flight(self) -> int:
+        return len(self._awaited)
+
+    def advance(self, timeout_s: float) -> list[Request]:
+        while self.waiting:
+            request = self.waiting.popleft()
+            assert request.problem is not None
+            messages = Task(request.problem).prompt.served_turns(self._source.system)
+            reply = self._client.submit(ChatRequest(request.sample["sample_id"], messages))
+            self._awaited[reply] = request
+        answered = []
+        for reply in wait(self._awaited, timeout_s, FIRST_COMPLETED).done:
+            request = self._awaited.pop(reply)
+            if answer := reply.result():
+                request.sample |= self._fields(request.sample["problem_id"], answer)
+                self.finish_reasons[answer.finish] += 1
+                answered.append(request)
+        return answered
+
+    def _fields(self, problem_id: str, answer: Answer) -> Row:
+        is_reasoning = answer.finish == CUT_OFF and not answer_text(answer.text).strip()
+        if is_reasoning and self._source.needs_answers:
             limit = answer.room or answer.output_tokens
             raise InputError(
-                f"the model was still reasoning about problem '{missing.problem.problem_id}' when "
-                f"its {limit} tokens ran out, so a score would measure that limit; set "
-                "generate.answer_tokens to the tokens that a reply may use with its reasoning (add "
-                "--fresh if asked to), and replies that exceed them then count as wrong"
+                f"the model was still reasoning about problem '{problem_id}' when its {limit} "
+                "tokens ran out, so a score would measure that limit; set generate.answer_tokens "
+                "to the tokens that a reply may use with its reasoning (add --fresh if asked to), "
+                "and replies that exceed them then count as wrong"
             )
         finish = answer.finish if answer.finish in (CUT_OFF, _FILTERED) else "stop"
-        return missing.sample(answer.text, self.server.backend.model, answer.output_tokens, finish)
+        return written(answer.text, self._source.server.backend.model, answer.output_tokens, finish)

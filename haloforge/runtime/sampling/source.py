@@ -8,27 +8,34 @@ missing.
 import os
 import threading
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from contextlib import AbstractContextManager
 from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
-from typing import NamedTuple
 
 from haloforge.episodes.kinds import is_episode
-from haloforge.errors import raise_if_stopped
+from haloforge.errors import InfraError, ProcessDiedError, raise_if_stopped
 from haloforge.model.bases import Base
 from haloforge.model.policy import Policy
-from haloforge.rollout.settings import Sampling
-from haloforge.rollout.stage import CompletedRequests, RepairRequests, Requests
+from haloforge.rollout.requests import CompletedRequests, RepairRequests, Requests
+from haloforge.rollout.settings import RolloutSettings, Sampling
 from haloforge.runtime.recovery import surviving_node_loss
 from haloforge.runtime.sampling.committing import Committer, SampleStore
-from haloforge.runtime.sampling.judging import in_passes
-from haloforge.runtime.sampling.verifiers import SampleBatches, verifiers_of
+from haloforge.runtime.sampling.stream import Generator, Request, SampleStream
 from haloforge.runtime.session import Session
-from haloforge.schema import Problem, Repair, Sample, sample_id
+from haloforge.schema import Problem, Repair
+from haloforge.schema.sample import EndReason
 from haloforge.store.shards import committed_keys, compact
+from haloforge.system.ray_errors import HOW_TO_RESUME
 from haloforge.tasks.problems import UNTESTED
 from haloforge.verify.settings import VerifySettings
+from haloforge.verify.workers.actor_queue import ActorQueue
+from haloforge.verify.workers.queue import Row, VerifierQueue
+
+_MAX_EMPTY_PASSES = 3
+_MAX_FAILED_EPISODES = 8
+"""If a job's first episodes all end with an infrastructure error, its environment is broken."""
 
 
 @dataclass(frozen=True)
@@ -72,35 +79,18 @@ def external_policy(name: str, digest: str) -> Policy:
     return Policy(name, Base(name, name, Path(os.devnull), digest), None, digest)
 
 
-class MissingSample(NamedTuple):
-    """A sample that has yet to be generated."""
-
-    run: str
-    cycle: int
-    problem: Problem
-    position: int
-    """The sample's index among the samples of its problem."""
-
-    @property
-    def sample_id(self) -> str:
-        return sample_id(self.run, self.cycle, self.problem.problem_id, self.position)
-
-    def sample(self, text: str, writer: str, tokens: int = 0, finish: str = "stop") -> Sample:
-        """Returns the sample with the completion `text`, and with `writer` recorded as its
-        policy."""
-        return Sample(
-            sample_id=self.sample_id,
-            problem_id=self.problem.problem_id,
-            cycle=self.cycle,
-            index=self.position,
-            # A server may send lone surrogates, which Parquet cannot store.
-            completion=text.encode(errors="replace").decode(),
-            finish_reason=finish,
-            num_tokens=tokens,
-            logprob_sum=None,
-            policy=writer,
-            sampling="",
-        )
+def written(text: str, writer: str, tokens: int = 0, finish: str = "stop") -> Row:
+    """Returns the fields of a sample whose completion did not come from an engine. `writer` is
+    recorded as its policy."""
+    return {
+        # A server may send lone surrogates, which Parquet cannot store.
+        "completion": text.encode(errors="replace").decode(),
+        "finish_reason": finish,
+        "num_tokens": tokens,
+        "logprob_sum": None,
+        "policy": writer,
+        "sampling": "",
+    }
 
 
 @dataclass
@@ -139,11 +129,13 @@ class PendingSamples:
     def num_missing(self) -> int:
         return len(self.requests) - self.done.count
 
-    def missing(self) -> Iterator[MissingSample]:
-        for number in self.done.left(len(self.requests)):
-            sample = self.requests.sample(int(number))
+    def missing(self, generator: Generator | None = None) -> Iterator[Request]:
+        """Yields a request to `generator` for each missing sample."""
+        for number in map(int, self.done.left(len(self.requests))):
+            sample = self.requests.sample(number)
+            prompt = self.requests.seeded_prompt(number) if self.requests.prompts else None
             problem = self.store.problems[sample["problem_id"]]
-            yield MissingSample(self.job.run, self.job.cycle, problem, sample["index"])
+            yield Request(sample, problem, prompt=prompt, generator=generator)
 
     def commit(
         self,
@@ -153,27 +145,60 @@ class PendingSamples:
         """Runs passes until no sample is missing, or until `is_exhausted` returns true.
 
         `one_pass` adds samples to the committer, and yields regularly so that the job can be
-        stopped. A pass whose processes died is repeated.
+        stopped. Several passes are needed if there are very many samples, or if a process dies.
+        Raises InfraError after several passes in a row without a result.
         """
-
-        def num_left() -> int:
-            raise_if_stopped(self.job.stop)
-            return 0 if is_exhausted() else self.num_missing
-
+        session = self.store.session
+        empty_passes = 0
         with self.store.committing(len(self.requests), self.done.count) as committer:
-            run_pass = partial(one_pass, committer)
-            for _ in in_passes(self.store.session, self.job.title, num_left, run_pass):
-                raise_if_stopped(self.job.stop)
+            while self.num_missing and not is_exhausted():
+                done_before = self.done.count
+                if empty_passes == _MAX_EMPTY_PASSES:
+                    raise InfraError(
+                        f"{self.job.title} stopped: {self.num_missing} samples still need to be "
+                        f"generated or verified, and {_MAX_EMPTY_PASSES} retries in a row made no "
+                        "progress",
+                        advice=f"look in Ray's logs for workers or nodes that died, then "
+                        f"{HOW_TO_RESUME}",
+                    )
+                try:
+                    with session.verifiers.releasing_on_error():
+                        for _ in one_pass(committer):
+                            raise_if_stopped(self.job.stop)
+                except ProcessDiedError:
+                    session.outages.task_failed()
+                empty_passes = empty_passes + 1 if self.done.count == done_before else 0
 
-    def judge_arriving(self, batches: SampleBatches, committer: Committer) -> Iterator[None]:
-        """Judges and commits the samples in `batches` as they arrive in this process. Yields
-        after each sample, so that it can serve as a pass for `commit`."""
-        verifiers = verifiers_of(self.store.session, self.store.verify, self.job.stop)
-        problems = self.store.needed({sample.problem.problem_id for sample in self.missing()})
-        judged = verifiers.judge_arriving(batches, problems, self.num_missing, self.job.title)
-        for sample, verdict in judged:
-            self.done.add(sample["problem_id"], sample["index"])
-            committer.add(sample, verdict)
+    def completion_queue(self) -> AbstractContextManager[VerifierQueue[Request]]:
+        verifiers = self.store.session.verifiers
+        return verifiers.queue(self.store.verify, self._problems(), self.num_missing)
+
+    def episode_queue(self) -> ActorQueue[Request]:
+        verifiers = self.store.session.verifiers
+        return verifiers.open_queue(self.store.verify, self._problems(), self.num_missing, True)
+
+    def _problems(self) -> list[Problem]:
+        names = self.requests.problems(self.done.left(len(self.requests)))
+        return [problem for name, problem in self.store.problems.items() if name in names]
+
+    def stream(
+        self, requests: Iterable[Request], verifiers: VerifierQueue[Request], committer: Committer
+    ) -> Iterator[None]:
+        """Runs a pass over `requests` in this process."""
+        max_failures = min(_MAX_FAILED_EPISODES, self.num_missing)
+        failures = 0
+        for judged in SampleStream(verifiers, self.job.title).run(requests):
+            for each in judged:
+                self.done.add(each.sample["problem_id"], each.sample["index"])
+                committer.add(each.sample, each.verdict)
+                failures += each.sample.get("end_reason") == EndReason.INFRA_ERROR
+                if failures == self.done.count == max_failures:
+                    raise InfraError(
+                        f"every episode so far has failed ({each.verdict['diagnostics']})",
+                        place=self.job.title,
+                        advice="fix that error, and repeat the command. If you set "
+                        "rollout.environment, check that class first",
+                    )
             yield
 
 
@@ -193,7 +218,7 @@ class SampleSource(ABC):
         judged are committed.
         """
         shortfall = Shortfall()
-        for part in _split_by_turns(self.session, job):
+        for part in _split_by_turns(job, self.session.settings.rollout):
             surviving_node_loss(self.session, partial(self._fill_part, part, shortfall))
         return shortfall
 
@@ -207,7 +232,14 @@ class SampleSource(ABC):
         """Adds the missing samples of a job that has only episodes or only single completions."""
         raise_if_stopped(job.stop)
         report = self.session.report
-        store = store_of(self.session, job, self.verify or self.session.settings.verify)
+        verify = self.verify or self.session.settings.verify
+        store = SampleStore(
+            self.session,
+            folder=job.folder,
+            title=job.title,
+            problems={problem.problem_id: problem for problem in job.problems},
+            verify=verify.model_copy(update={"raw": True} if job.raw else {}),
+        )
         if not store.has_tests:
             report.detail(f"{job.title}: {UNTESTED}")
         store.resume()
@@ -220,7 +252,9 @@ class SampleSource(ABC):
         compact(job.folder)  # This merges many small files of samples into larger ones.
         if pending.num_missing:
             shortfall.num_samples += pending.num_missing
-            shortfall.problem_id = next(pending.missing()).problem.problem_id
+            shortfall.problem_id = pending.requests.sample(int(pending.done.left(1)[0]))[
+                "problem_id"
+            ]
 
 
 def _requests(job: SamplingJob) -> Requests:
@@ -233,12 +267,11 @@ def _requests(job: SamplingJob) -> Requests:
     return Requests(job.run, job.cycle, chosen, job.samples, first=job.first)
 
 
-def _split_by_turns(session: Session, job: SamplingJob) -> list[SamplingJob]:
+def _split_by_turns(job: SamplingJob, rollout: RolloutSettings) -> list[SamplingJob]:
     """Splits a job into one job for its multi-turn episodes, and one for its problems without a
     tool, which take a single turn."""
     if job.sampling.episodes is None:
         return [job]
-    rollout = session.settings.rollout
     chosen = [
         problem for problem in job.problems if job.only is None or problem.problem_id in job.only
     ]
@@ -247,14 +280,3 @@ def _split_by_turns(session: Session, job: SamplingJob) -> list[SamplingJob]:
     one_turn = job.sampling.model_copy(update={"episodes": None})
     parts = [replace(job, only=episode_ids), replace(job, only=other_ids, sampling=one_turn)]
     return [part for part in parts if part.only]
-
-
-def store_of(session: Session, job: SamplingJob, verify: VerifySettings) -> SampleStore:
-    """Returns the object that reads and writes the judged samples in the job's folder."""
-    return SampleStore(
-        session,
-        folder=job.folder,
-        title=job.title,
-        problems={problem.problem_id: problem for problem in job.problems},
-        verify=verify.model_copy(update={"raw": True} if job.raw else {}),
-    )
