@@ -31,11 +31,19 @@ class HaloforgeError(Exception):
     def without_place(self) -> str:
         return f"{self.reason}; {self.advice}" if self.advice else self.reason
 
+    def about(self, place: str) -> str:
+        """Returns the message for a reader who already knows that it concerns `place`."""
+        return self.without_place if place == self.place else str(self)
+
 
 class InputError(HaloforgeError):
     """The input or the settings are invalid. The message says where, and what was expected."""
 
     exit_code = 2
+
+
+class ChangedDataError(InputError):
+    """A folder holds a run that began with other problems or conversations."""
 
 
 class ResourceError(HaloforgeError):
@@ -77,24 +85,32 @@ def raise_if_stopped(stop: Event | None) -> None:
         )
 
 
-# A message with this prefix blames a problem's tests or reference solution, and not the completion.
-AT_FAULT = "the problem's "
-# The message for a SQL problem that cannot be judged. Queries are also run on variations (altered
-# copies) of the database, so that a hard-coded answer fails. Callers compare messages with this.
-CONSTANT_RESULT = (
-    f"{AT_FAULT}reference query returns the same on every variation of its database, so a "
-    "constant would pass"
-)
-
-
 class ProblemFaultError(InfraError):
-    """A problem's tests, or the program that checks its outputs, are faulty. The message begins
-    with `AT_FAULT`."""
+    """A problem's tests, or the program that checks its outputs, are faulty. The reason continues
+    the words "the problem's". `verdict_cause` becomes the verdict's `cause`."""
+
+    lead = ""
+
+    def __init__(self, reason: str, *, advice: str = "", verdict_cause: str | None = None) -> None:
+        super().__init__(reason, advice=advice)
+        self.verdict_cause = verdict_cause
+
+    def __str__(self) -> str:
+        return f"the problem's {self.lead}{self.without_place}"
 
 
-def unrunnable(reason: str) -> str:
-    """Returns the error message for tests that need something that no judge provides."""
-    return f"{AT_FAULT}tests cannot be run: {reason}"
+class UnrunnableTestsError(ProblemFaultError):
+    """A problem's tests need something that no judge provides."""
+
+    lead = "tests cannot be run: "
+
+
+class FailingReferenceError(ProblemFaultError):
+    lead = "reference fails its tests: "
+
+
+class MissingToolError(InfraError):
+    """A program that the sandboxes need cannot be started."""
 
 
 def first_line(error: BaseException) -> str:

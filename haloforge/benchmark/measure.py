@@ -74,7 +74,7 @@ from haloforge.tasks.benchmark_problems import (
     with_protocol,
 )
 from haloforge.tasks.keys import known_by, question_of
-from haloforge.tasks.problems import prompts_digest, stored_problems_digest
+from haloforge.tasks.problems import prompts_digest, store_problems, with_notes_as_stored
 from haloforge.tasks.prompt_styles import EvalPlusStyle, PromptStyle
 from haloforge.tasks.suites.protocol import HALOFORGE_PROTOCOL, OFFICIAL
 from haloforge.tasks.task import Task
@@ -99,17 +99,19 @@ def benchmark(
     """
     settings = (settings or session.settings).model_copy(update={"model": policy.name})
     settings = with_protocol(settings if fresh else with_original_defaults(settings, output))
-    # With the digest of an earlier run's problems, the same problems are read again.
-    old_digest = None if fresh else stored_problems_digest(output, like)
+    begun = [] if fresh else [run for run in (output, like) if run and stored_identity(run)]
+    settings = settings.resuming(*begun)
     is_served = isinstance(policy, ServedPolicy)
     is_chat = is_served or session.chats_with(policy)
-    measured = problems_to_measure(settings, chat=is_chat, begun=old_digest)
+    measured = problems_to_measure(settings, chat=is_chat)
+    if begun:
+        measured = measured._replace(problems=with_notes_as_stored(measured.problems, begun[0]))
     problems = measured.problems
     sampling = benchmark_sampling(settings)
     given = settings
     if isinstance(policy, ServedPolicy):
-        begun = {} if fresh else stored_identity(output)
-        settings = with_server_defaults(given, policy, sampling, begun)
+        stored = {} if fresh else stored_identity(output)
+        settings = with_server_defaults(given, policy, sampling, stored)
     identity, noted = _identity(session, policy, settings, measured, sampling)
     title = f"benchmark {displayed_location(policy.name)}"
     _report_problems(session, policy, settings, measured, title)
@@ -125,6 +127,8 @@ def benchmark(
     check_judges(session, problems)
     run_id = open_run(output, identity, fresh, noted)
     save_settings(given, output)
+    if not (begun or measured.suite):
+        store_problems(output, settings.benchmark.prompts, settings)
     write_problems(output, problems)
     with session.observer.run(output, "benchmark", settings.model_dump(mode="json")):
         with session.observer.phase("measure"):
@@ -360,7 +364,7 @@ def benchmark_all(
     bases = list(dict.fromkeys(policy.base.digest for policy in policies))
     order = sorted(named, key=lambda name: bases.index(named[name].base.digest))
     # If any of the benchmarks has begun, all of them read their problems as that one did.
-    begun = next((folder for folder in folders.values() if stored_problems_digest(folder)), None)
+    begun = next((folder for folder in folders.values() if stored_identity(folder)), None)
     session.engines.expect(policies)
     results = {
         name: benchmark(session, named[name], folders[name], fresh, settings, like=begun)

@@ -104,16 +104,13 @@ def _run(settings: "Settings", fresh: bool, as_json: bool) -> None:
         from haloforge.cli.render.trees import pipeline_tree
         from haloforge.stages.pipeline import SUMMARY, extra_results, pipeline
         from haloforge.store.remote import run_folder
-        from haloforge.tasks import format_5
         from haloforge.tasks.benchmark_problems import problems_to_measure
 
     results = pipeline(settings, fresh)
     folder = run_folder(settings.output)
 
     def text() -> str:
-        # A resumed run of release 0.5.0 may use a file that only that release's rules can read.
-        with format_5.resuming(has_begun=True):
-            problems = problems_to_measure(settings).problems
+        problems = problems_to_measure(settings.resuming(folder)).problems
         benchmarks = folder / "benchmark"
         example = before_and_after(
             problems, benchmarks / "base", benchmarks / "raft", settings.verify

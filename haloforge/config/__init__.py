@@ -139,6 +139,20 @@ class Settings(Section):
     """Let a pipeline also continue SFT for the time that RAFT took, and compare the two. It needs
     `sft.data` and `raft.eval_prompts`."""
 
+    _resumes: tuple[Path, ...] = ()
+
+    @property
+    def resumes(self) -> tuple[Path, ...]:
+        """The folders of the runs that this command resumes, which have stored what they read."""
+        return self._resumes
+
+    def resuming(self, *runs: str | Path | None) -> "Settings":
+        """Returns a copy that also resumes the local folders among `runs`."""
+        folders = [Path(run).expanduser() for run in runs if run and "://" not in str(run)]
+        copy = self.model_copy()
+        copy._resumes = tuple(dict.fromkeys([*self._resumes, *folders]))
+        return copy
+
     @model_validator(mode="before")
     @classmethod
     def _derive_defaults(cls, tree: Any) -> Any:

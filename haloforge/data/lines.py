@@ -118,7 +118,7 @@ def line_of(place: str, text: str, writing: Writing) -> dict[str, Any]:
         output = _output_record(adapted, place, writing)
     except InputError as error:
         fault = encodable(error)  # The message may quote invalid Unicode from the row.
-        reason = fault.removeprefix(f"{place}: ")
+        reason = encodable(error.about(place))
         return {**record, "left_out": reason, "fault": fault, "stops": writing.source.strict}
     if adapted.ignored:
         record["ignored"] = json.dumps(sorted(adapted.ignored))
@@ -195,9 +195,9 @@ def _output_record(adapted: Adapted, place: str, writing: Writing) -> dict[str, 
     try:
         line.encode()
     except UnicodeEncodeError:
-        raise InputError(f"{place}: {LONE_SURROGATE}") from None
+        raise InputError(f"{LONE_SURROGATE}", place=place) from None
     if not any(turn["content"].strip() for turn in question_turns) and not fields.get("prefix"):
-        raise InputError(f"{place}: field 'prompt' is empty; fill it in, or remove the row")
+        raise InputError("field 'prompt' is empty; fill it in, or remove the row", place=place)
     if has_placeholder_question(question_turns):
         return LeftOut(PLACEHOLDER_REASON)
     return {

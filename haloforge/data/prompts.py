@@ -136,8 +136,9 @@ def _refuse_repeated_ids(
     for place, line in islice(all_rows, first_row, None):
         problem_id = one_line(str(parse_row(line, place).get("problem_id")))
         raise InputError(
-            f"{place}: field 'problem_id': two different prompts have the id '{problem_id}'; give "
-            "each row its own id"
+            f"field 'problem_id': two different prompts have the id '{problem_id}'; give "
+            "each row its own id",
+            place=place,
         )
 
 
@@ -178,8 +179,9 @@ def problem_fields_of_row(row: dict[str, Any], place: str) -> dict[str, Any]:
     turns = turns_of(row, place)
     if uses_tools(turns):
         raise InputError(
-            f"{place}: it has tool calls or tool results, so it cannot become a problem; remove "
-            "the row, or use the file only for SFT"
+            "it has tool calls or tool results, so it cannot become a problem; remove "
+            "the row, or use the file only for SFT",
+            place=place,
         )
     # A row with neither ChatML in `text` nor a final answer is already a problem.
     if "text" not in row and not is_answered(turns):
@@ -189,7 +191,7 @@ def problem_fields_of_row(row: dict[str, Any], place: str) -> dict[str, Any]:
     question = turns[:-1] if is_answered(turns) else turns
     if not any(turn["role"] == "user" for turn in question):
         raise InputError(
-            f"{place}: it has no user turn, so there is no question; add one, or remove the row"
+            "it has no user turn, so there is no question; add one, or remove the row", place=place
         )
     without_question = {
         name: value for name, value in other_fields.items() if name not in _QUESTION_FIELDS

@@ -51,8 +51,7 @@ def main(address: str, computing: str) -> None:
             # Subtract 1 for this node, which is not asked for its versions.
             result["silent"] = result["nodes"] - 1 - len(answered)
     except ResourceError as error:
-        # Drop the advice at the end of the message, because the doctor gives its own.
-        result["differences"] = str(error).partition(": install the same")[0]
+        result["differences"] = error.reason
     except AuthenticationError as error:
         result["refused"] = first_line(error)
     except Exception as error:  # Ray's errors have no common base class.

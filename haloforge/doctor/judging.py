@@ -14,7 +14,7 @@ from pathlib import Path
 from haloforge.doctor.finding import Finding, Status, fault, ok, warning
 from haloforge.doctor.machine import check_system
 from haloforge.errors import HaloforgeError, ResourceError
-from haloforge.sandbox.base import INSTALL, LANDLOCK
+from haloforge.sandbox.base import LANDLOCK
 from haloforge.sandbox.places import Places
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
@@ -76,7 +76,7 @@ def check_toolchain(name: str, needed: bool, places: Places = DEFAULT_PLACES) ->
             versions.append(f"{number} ({toolchain.language})")
         except ResourceError as error:
             missing_packages.append(toolchain.package)
-            reasons.append(_why_missing(toolchain, error))
+            reasons.append(error.reason)
     if not missing_packages:
         variants = (as_installed(each, places) for each in toolchains() if each.name == name)
         for toolchain in variants:
@@ -90,16 +90,6 @@ def check_toolchain(name: str, needed: bool, places: Places = DEFAULT_PLACES) ->
     advice = install(" ".join(dict.fromkeys(missing_packages)))
     make_finding = fault if needed else warning
     return make_finding(title, "; ".join([*versions, missing]), advice)
-
-
-def _why_missing(toolchain: Toolchain, error: ResourceError) -> str:
-    """Shortens the error about a missing toolchain to a phrase such as "no g++ for cpp". The
-    error's install hint is dropped, because the finding's advice covers all missing packages."""
-    version_command = toolchain.version
-    program = version_command[0]
-    without_hint = str(error).partition(", or apt-get")[0].partition(": apt-get")[0]
-    language = toolchain.language
-    return without_hint.replace(f"{language} needs {program}", f"no {program} for {language}")
 
 
 def install(packages: str) -> str:
@@ -126,7 +116,7 @@ def check_sandbox(settings: VerifySettings, system: str | None = None) -> Findin
         try:
             sandbox = Sandbox.probe(settings)
         except ResourceError as error:
-            return fault(name, str(error).partition(f": {INSTALL}")[0], _sandbox_advice())
+            return fault(name, error.reason, _sandbox_advice())
     needed = needed_toolchains(settings)
     try:
         problems = [

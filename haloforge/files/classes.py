@@ -30,14 +30,14 @@ class ClassSource:
         with `place`.
         """
         if name.endswith(".py"):
-            raise InputError(f"{place}: the class name is missing; add it, as in {name}:Class")
+            raise InputError(f"the class name is missing; add it, as in {name}:Class", place=place)
         path, _, class_name = name.rpartition(":")
         if not path.endswith(".py"):
             return None
         try:
             text = Path(path).read_bytes().decode(errors="replace")
         except OSError as error:
-            raise InputError(f"{place}: {path}: {error.strerror}") from None
+            raise InputError(f"{path}: {error.strerror}", place=place) from None
         return cls(Path(path).name, class_name, text)
 
     @property
@@ -63,19 +63,19 @@ class ClassSource:
             exec(compile(self.text.removeprefix("\ufeff"), self.file_name, "exec"), vars(module))
         except Exception as error:
             # The user's code may raise any exception.
-            raise InputError(f"{place}: {type(error).__name__}: {first_line(error)}") from error
+            raise InputError(f"{type(error).__name__}: {first_line(error)}", place=place) from error
         # Ray pickles a class together with its code if the class's module is not registered.
         if pickle_by_value:
             del sys.modules[module.__name__]
         if self.class_name not in vars(module):
             raise InputError(
-                f"{place}: no class '{self.class_name}' in that file; check its spelling"
+                f"no class '{self.class_name}' in that file; check its spelling", place=place
             )
         found = vars(module)[self.class_name]
         if not isinstance(found, type):
             raise InputError(
-                f"{place}: {self.class_name} is not a class; put the name of a class after the "
-                "colon"
+                f"{self.class_name} is not a class; put the name of a class after the colon",
+                place=place,
             )
         return found
 

@@ -122,17 +122,19 @@ def json_object(text: str, place: str) -> dict[str, Any]:
     try:
         row = json.loads(text)
     except json.JSONDecodeError as error:
-        raise InputError(f"{place}: not valid JSON ({error.msg} at column {error.colno})") from None
+        raise InputError(
+            f"not valid JSON ({error.msg} at column {error.colno})", place=place
+        ) from None
     except ValueError:
         # The text has an integer with more digits than Python is willing to parse.
-        raise InputError(f"{place}: not valid JSON (an integer has too many digits)") from None
+        raise InputError("not valid JSON (an integer has too many digits)", place=place) from None
     except RecursionError:
-        raise InputError(f"{place}: the JSON is {TOO_DEEP}") from None
+        raise InputError(f"the JSON is {TOO_DEEP}", place=place) from None
     if not isinstance(row, dict):
-        raise InputError(f"{place}: expected a JSON object, found {text[:40]!r}")
+        raise InputError(f"expected a JSON object, found {text[:40]!r}", place=place)
     # Counting brackets is fast, and spares most rows the slow check of their nesting depth.
     if text.count("[") + text.count("{") > MAX_DEPTH and is_too_deep(row):
-        raise InputError(f"{place}: the JSON is {TOO_DEEP}")
+        raise InputError(f"the JSON is {TOO_DEEP}", place=place)
     return row
 
 

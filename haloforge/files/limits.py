@@ -22,7 +22,7 @@ _CHUNK_BYTES = 2**20
 
 
 def too_long(place: str) -> InputError:
-    return InputError(f"{place}: the row is too long; the limit is {MAX_ROW:,} characters")
+    return InputError(f"the row is too long; the limit is {MAX_ROW:,} characters", place=place)
 
 
 def is_too_deep(value: Any) -> bool:

@@ -28,13 +28,13 @@ def read_spec(text: str, place: str, kind: type[_Spec], what: str) -> _Spec:
     tree = read_yaml(text, place)
     if not isinstance(tree, dict):
         raise InputError(
-            f"{place}: expected lines of the form 'key: value' that describe {what}, found "
-            f"{tree!r:.40}"
+            f"expected lines of the form 'key: value' that describe {what}, found {tree!r:.40}",
+            place=place,
         )
     try:
         return kind.model_validate(tree)
     except ValidationError as error:
-        raise InputError(f"{place}: {first_fault(error)}") from None
+        raise InputError(f"{first_fault(error)}", place=place) from None
 
 
 class _Loader(yaml.SafeLoader):
@@ -124,7 +124,7 @@ def check_yaml(text: str, place: str) -> None:
 
 
 def _too_large(place: str) -> InputError:
-    return InputError(f"{place}: the YAML is too large; the limit is {MAX_YAML:,} characters")
+    return InputError(f"the YAML is too large; the limit is {MAX_YAML:,} characters", place=place)
 
 
 def yaml_text(path: Path) -> str:

@@ -24,13 +24,14 @@ import pyarrow.compute as pc
 import pyarrow.fs as pafs
 
 from haloforge.console.progress import Report
-from haloforge.errors import InfraError, InputError, ResourceError
+from haloforge.errors import InputError
 from haloforge.files.formats import ENDINGS, JSON_LINES, Format, format_of, is_trajectory_file
 from haloforge.files.jsonl import json_object
 from haloforge.files.limits import Decompressed
 from haloforge.files.rows import given_fields
 from haloforge.files.tables import Rows
 from haloforge.store.storage import filesystem, pin_location, translate_storage_errors, within
+from haloforge.system.ray_internals import blocks_of
 
 if TYPE_CHECKING:
     from ray.data import Dataset
@@ -123,6 +124,7 @@ def read_rows(files: Sequence[str]) -> "Dataset":
     # The options are set for this data set only, because other data sets in this process need not
     # keep their order.
     names.context.execution_options.preserve_order = True
+    names.context.raise_original_map_exception = True  # Otherwise only its text arrives.
     names.context.target_max_block_size = BLOCK_BYTES
     # By default, Ray Data lets a blocked reader emit a block every ten seconds, even if there is no
     # memory for it. A slow stage consumes blocks more slowly than that, so they would pile up until
@@ -181,28 +183,12 @@ def drain(rows: "Dataset") -> Iterator[pa.Table]:
     error is raised again here."""
     import ray
 
+    from haloforge.system.ray_errors import cause_of
+
     try:
-        # `iter_batches` is avoided because its threads outlive it for a moment. If Ray has been
-        # shut down by then, Ray's core silently ends this process.
-        for bundle in rows.iter_internal_ref_bundles():
-            for block in bundle.blocks:
-                if (table := ray.get(block.ref)).num_rows:
-                    yield table
+        yield from blocks_of(rows)
     except ray.exceptions.RayTaskError as error:
-        # The error is parsed from the message instead of taken from `error.cause`, because Ray may
-        # keep only the text of the traceback.
-        if (raised := _ERROR_LINE.search(str(error))) is None:
-            raise
-        class_name, message = raised.groups()
-        raise _ERROR_CLASSES[class_name](message) from None
-
-
-_ERROR_CLASSES = {kind.__name__: kind for kind in (InputError, ResourceError, InfraError)}
-_ERROR_LINE = re.compile(
-    rf"^{InputError.__module__}\.({'|'.join(_ERROR_CLASSES)}): (.*)$", re.MULTILINE
-)
-"""Matches the last line of a traceback, such as `haloforge.errors.InputError: no such file`. The
-groups are the error's class and its message."""
+        raise cause_of(error, "reading") from error
 
 
 def with_progress(

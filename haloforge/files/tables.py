@@ -158,10 +158,11 @@ def _named_rows(location: str, unit: str, records: Iterable[tuple[int, list[str]
                 num_expected = len(names) - len(must_be_empty)
                 listed = ", ".join(filter(None, names))
                 raise InputError(
-                    f"{place}: expected {num_expected} columns, found {len(cells)}; the header in "
+                    f"expected {num_expected} columns, found {len(cells)}; the header in "
                     f"{header_place} names the columns ({listed}). If that is not the real header, "
                     "remove the lines above the real one. Otherwise, put quotes around text that "
-                    "contains the separator, or use the .xlsx file if the table comes from Excel"
+                    "contains the separator, or use the .xlsx file if the table comes from Excel",
+                    place=place,
                 )
         row = {name: cell or None for name, cell in zip(names, cells, strict=False) if name}
         yield place, json.dumps(row, ensure_ascii=False)
@@ -183,7 +184,7 @@ def _column_names(cells: list[str], place: str) -> list[str]:
     names = ["" if _UNNAMED.fullmatch(name) else name for name in names]
     duplicate = next((name for name in names if name and names.count(name) > 1), None)
     if duplicate:
-        raise InputError(f"{place}: two columns are called '{duplicate}'; rename one")
+        raise InputError(f"two columns are called '{duplicate}'; rename one", place=place)
     return names
 
 

@@ -8,7 +8,7 @@ and MBPP into other languages.
 import re
 from functools import partial
 
-from haloforge.errors import ProblemFaultError, unrunnable
+from haloforge.errors import UnrunnableTestsError
 from haloforge.languages import go_imports
 from haloforge.languages.go_imports import Import
 from haloforge.languages.language import LITERALS, Compiler, Language, build_and_print, lexer
@@ -61,11 +61,9 @@ def _with_tests(code: str, tests: str, number: str, official: bool = False) -> s
     masked = GO.masked(tests)
     unsupported = _NEEDS_GO_TEST.search(masked)
     if unsupported:
-        raise ProblemFaultError(
-            unrunnable(
-                f"{unsupported[1]} is not supported, because these tests run without `go test`; "
-                "use plain test functions instead"
-            )
+        raise UnrunnableTestsError(
+            f"{unsupported[1]} is not supported, because these tests run without `go test`; "
+            "use plain test functions instead"
         )
     # Each entry is a Go literal such as `{"TestAdd", TestAdd}`.
     test_entries = [f'{{"{name}", {name}}}' for name in _TEST_FUNCTION.findall(masked)]

@@ -21,7 +21,7 @@ The rewritten tests call these methods of the watcher, `$watch`:
 import re
 from collections.abc import Iterator
 
-from haloforge.errors import ProblemFaultError, unrunnable
+from haloforge.errors import UnrunnableTestsError
 
 # This JavaScript defines `$watch`. `%(number)s` is filled in with the secret number, and
 # `%(asserts)s` with whether the tests contain an assertion. When Node exits, the number is printed
@@ -223,7 +223,7 @@ def _refuse_jest_and_mocha(tests: str, masked: str) -> None:
         titled = re.search(rf"(?<![\w$.]){name}\s*\(\s*['\"`][^\n]*(?:=>|function)", tests)
         has_matcher = name == "expect" and re.search(r"\)\s*\.(?:to|not)", masked)  # `).toBe`
         if not defined and (titled or has_matcher):
-            raise ProblemFaultError(unrunnable(f"`{name}` needs Jest or Mocha; use node:test"))
+            raise UnrunnableTestsError(f"`{name}` needs Jest or Mocha; use node:test")
 
 
 def _closing_brackets(masked: str) -> dict[int, int]:

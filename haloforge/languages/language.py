@@ -14,7 +14,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
-from haloforge.errors import ProblemFaultError, unrunnable
+from haloforge.errors import UnrunnableTestsError
 
 Find = Callable[[str], Path | None]
 """A function that returns the path of an installed program, or None if it is not installed."""
@@ -283,10 +283,8 @@ class Language:
         tests have no `main`."""
         match = self.main.search(self.masked(tests)) if self.main else None
         if match is None:
-            raise ProblemFaultError(
-                unrunnable(
-                    f"they have no `main`, and {self.name} test frameworks are not supported; add "
-                    "a `main` that runs the tests"
-                )
+            raise UnrunnableTestsError(
+                f"they have no `main`, and {self.name} test frameworks are not supported; add "
+                "a `main` that runs the tests"
             )
         return match

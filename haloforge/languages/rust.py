@@ -6,7 +6,7 @@ solution is joined with its tests.
 
 import re
 
-from haloforge.errors import ProblemFaultError, unrunnable
+from haloforge.errors import UnrunnableTestsError
 from haloforge.languages.language import Compiler, Language, build_and_print, lexer
 
 # Matches a raw string, such as `r#"text"#`.
@@ -67,7 +67,7 @@ def _with_tests(code: str, tests: str, number: str) -> str:
     masked = RUST.masked(tests)
     num_tests = len(_TEST_ATTRIBUTE.findall(masked))
     if num_tests and num_tests <= masked.count("#[ignore"):
-        raise ProblemFaultError(unrunnable("every test is marked #[ignore]"))
+        raise UnrunnableTestsError("every test is marked #[ignore]")
     if not num_tests:
         RUST.main_of(tests)  # This raises ProblemFaultError if there is no `main` either.
     # Remove the tests' `use` lines that the solution also has, because a duplicate is an error.

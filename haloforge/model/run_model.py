@@ -5,16 +5,13 @@ validation problems, it is the best cycle, or the starting policy if no cycle be
 it is the last cycle. A pipeline's folder stands for its last stage that has a model.
 """
 
-from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
-
-import yaml
 
 from haloforge.errors import InputError
 from haloforge.model.bases import at_revision
 from haloforge.store.layout import BEST, BEST_RECORD, CONFIG, FINAL, SECONDS, RunFolder
-from haloforge.store.run import peek_record, stored_identity
+from haloforge.store.run import peek_record, stored_identity, stored_settings
 
 _STAGES = ("", "raft", "sft")  # The empty name stands for the folder itself.
 
@@ -75,10 +72,8 @@ def _starting_model(run: Path, visited: tuple[Path, ...]) -> str:
     parent = run.parent if run.name == "raft" else run.resolve().parent
     if (parent / SECONDS).is_file() and is_model(parent / "sft" / FINAL):  # It is in a pipeline.
         return str(parent / "sft" / FINAL)
-    name = None
-    with suppress(OSError, KeyError, TypeError, yaml.YAMLError):
-        settings = yaml.safe_load((run / CONFIG).read_text(encoding="utf-8"))
-        name = settings["raft"].get("checkpoint") or settings["model"]
+    settings = stored_settings(run)
+    name = settings.get("raft.checkpoint") or settings.get("model")
     if not name:
         raise InputError(
             f"model '{run}': no cycle beat the model that RAFT began with, and {CONFIG} does not "

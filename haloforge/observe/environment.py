@@ -3,6 +3,7 @@
 import os
 import platform
 
+import psutil
 import ray
 
 from haloforge.model.adapter import recorded_versions
@@ -16,7 +17,7 @@ def environment() -> Environment:
     """Describes this machine, and the Ray cluster if the process is connected to one."""
     total = ray.cluster_resources() if ray.is_initialized() else {}
     nodes = ray.nodes() if ray.is_initialized() else []
-    memory = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")
+    memory = psutil.virtual_memory().total
     return Environment(
         versions={"python": platform.python_version(), **recorded_versions()},
         hardware=Hardware(

@@ -26,7 +26,7 @@ from haloforge.tasks.benchmark_problems import (
     read_source,
     with_protocol,
 )
-from haloforge.tasks.problems import choose_problems
+from haloforge.tasks.problems import training_problems
 from haloforge.tasks.sft import read_sft
 from haloforge.train.objectives import find_objective
 
@@ -253,7 +253,7 @@ def longest_tokens(settings: Settings, samples: int, mean: float) -> float:
 
 def cycle_samples(settings: Settings) -> int:
     """Returns the number of samples in a RAFT cycle if every sample uses all its attempts."""
-    problems = choose_problems(settings.raft, settings.language, sql=settings.sql).problems
+    problems = training_problems(settings).problems
     raft = settings.raft
     return raft.max_problems_in_cycle(len(problems)) * raft.samples_per_prompt * raft.attempts
 

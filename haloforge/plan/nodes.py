@@ -19,6 +19,8 @@ from dataclasses import dataclass, field, replace
 from itertools import groupby
 from math import inf
 
+import psutil
+
 from haloforge.config import Settings
 from haloforge.config.plan import PlanSettings
 from haloforge.errors import ResourceError
@@ -87,7 +89,7 @@ def smallest_gpu_gb(seats: Sequence[Seats]) -> float:
 
 def nodes_of(settings: PlanSettings) -> list[Node]:
     """Returns the nodes that `settings` describe, without the head node, which runs no workers."""
-    local_memory_gb = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES") / 2**30
+    local_memory_gb = psutil.virtual_memory().total / 2**30
     memory = settings.node_memory_gb or local_memory_gb
     cpus = settings.cpus_per_node or os.cpu_count() or 1
     compute = Node(cpus, settings.gpus_per_node, memory, settings.gpu_memory_gb)

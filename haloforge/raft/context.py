@@ -34,9 +34,14 @@ from haloforge.runtime.readiness import check_judges
 from haloforge.runtime.sampling.server_source import ModelServer
 from haloforge.runtime.session import Session
 from haloforge.schema import Problem
-from haloforge.store.problems_table import write_problems
-from haloforge.store.run import Identity, identity_of, open_run
-from haloforge.tasks.problems import choose_problems, prompts_digest, stored_problems_digest
+from haloforge.store.problems_table import PROBLEMS, write_problems
+from haloforge.store.run import Identity, identity_of, open_run, stored_identity
+from haloforge.tasks.problems import (
+    prompts_digest,
+    store_problems,
+    training_problems,
+    with_notes_as_stored,
+)
 from haloforge.tasks.visible_tests import visible_warning
 from haloforge.train.objectives import Objective, contents_of
 from haloforge.train.settings import SETTINGS_WITHOUT_EFFECT_ON_WEIGHTS, TrainSettings
@@ -157,12 +162,11 @@ def _check_inputs(
     session: Session, settings: Settings, policy: Policy, output: Path, fresh: bool
 ) -> _Inputs:
     """Reads the problems, and checks that the policy can be trained on them with these settings."""
-    # The digest of a resumed run's problems lets them be read as they were when it began.
-    begun = None if fresh else stored_problems_digest(output)
-    chosen, num_excluded = choose_problems(
-        settings.raft, settings.language, begun=begun, sql=settings.sql
-    )
-    problems, left_out = without_weak_problems(chosen, settings, None if fresh else output)
+    begun = output if not fresh and stored_identity(output) else None
+    chosen, num_excluded = training_problems(settings.resuming(begun))
+    if begun:
+        chosen = with_notes_as_stored(chosen, begun)
+    problems, left_out = without_weak_problems(chosen, settings, begun)
     if left_out:
         session.report.say(f"raft: {left_out}")
     # Warn about problems whose prompts show all of their tests.
@@ -179,7 +183,7 @@ def _check_inputs(
         policy,
         problems,
         teacher=teacher if isinstance(teacher, Policy) else None,
-        resumed=output if not fresh and stored_problems_digest(output) else None,
+        resumed=begun,
     )
     session.check_memory(policy, "engines", "trainers")
     check_judges(session, fitting)
@@ -277,4 +281,7 @@ def _store_inputs(
     if history:
         curriculum.record_history(output, history)
     save_settings(inputs.settings, output)
+    # The prompts of a run that began without storing its problems may differ from today's.
+    if not (output / PROBLEMS).exists():
+        store_problems(output, inputs.settings.raft.prompts, inputs.settings)
     write_problems(output, inputs.problems)

@@ -1,21 +1,17 @@
 """Chooses the model for a run whose settings name no model.
 
 The defaults differ between releases, and a resumed run must keep the model that it began with. That
-model is recognised from the run's folder, which holds its settings (CONFIG) and a record of its
-inputs (IDENTITY).
+model is recognised from the run's folder, which holds its settings and its identity.
 """
 
-from contextlib import suppress
 from pathlib import Path
-
-import yaml
 
 from haloforge.model.bases import BUNDLED, default_base, is_revision, resolve_base
 from haloforge.model.former_default import FORMER_DEFAULT_MODEL, FORMER_DIGEST
 from haloforge.model.policy import Policy, resolve_policy
 from haloforge.model.run_model import run_model, starting_digest
-from haloforge.store.layout import CONFIG, IDENTITY, RunFolder
-from haloforge.store.run import stored_identity
+from haloforge.store.layout import IDENTITY, RunFolder
+from haloforge.store.run import stored_identity, stored_settings
 
 FORMER_GPU_DEFAULT = "Qwen/Qwen2.5-Coder-7B"
 
@@ -60,11 +56,9 @@ def _began_with_4_bit_copy(run: Path) -> bool:
 def began_with_former_default(run: Path) -> bool:
     """Returns whether the folder `run` holds an SFT, RAFT or benchmark run on the model that
     earlier releases used by default on GPUs."""
-    with suppress(OSError, ValueError, KeyError, TypeError, yaml.YAMLError):
-        model = yaml.safe_load((run / CONFIG).read_text())["model"]
-        if model is not None:
-            return bool(model == FORMER_GPU_DEFAULT)
-        # Only earlier versions stored no model name. Of their defaults, only the one for GPUs came
-        # from the Hugging Face Hub, so a Hub revision as the policy identifies it.
-        return is_revision(stored_identity(run)["policy"])
-    return False
+    settings = stored_settings(run)
+    if settings.get("model", "") is not None:
+        return settings.get("model") == FORMER_GPU_DEFAULT
+    # Only earlier versions stored no model name. Of their defaults, only the one for GPUs came from
+    # the Hugging Face Hub, so a Hub revision as the policy identifies it.
+    return is_revision(str(stored_identity(run).get("policy")))

@@ -195,7 +195,7 @@ class _Training:
         engines, and then with the settings that need the least memory."""
         session = self._session
         fastest = tuned(session, self._update.policy, settings, place)
-        session.trainers.stalls.begin()  # This starts the timer that warns of a stuck training step.
+        session.trainers.stalls.begin()
         try:
             return run_training(self._request(fastest, place, progress))
         except TrainerMemoryError:

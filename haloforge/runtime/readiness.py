@@ -11,13 +11,14 @@ from functools import partial
 import ray
 from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
-from haloforge.errors import CONSTANT_RESULT, InfraError, InputError
+from haloforge.errors import InfraError, InputError
 from haloforge.languages import LANGUAGES
 from haloforge.rollout.pool import call
 from haloforge.runtime.each_node import alive_nodes
 from haloforge.runtime.local_session import LocalSession
 from haloforge.runtime.session import Session
-from haloforge.schema import Outcome, Problem
+from haloforge.schema import Outcome, Problem, Verdict
+from haloforge.schema.sample import VerdictCause
 from haloforge.tasks.task import Task
 from haloforge.verify.project.runner import split_variables
 from haloforge.verify.references import reference_samples, skip_warning
@@ -126,7 +127,7 @@ def _judge_references(verifier: Verifier, references: list[Problem]) -> str | No
     # Each reference gets a copy of its problem, with the id `PROBLEM/LANGUAGE`.
     variants, samples = reference_samples(references)
     verifier.use(variants)
-    accepted: dict[str, str] = {}  # The diagnostics of each accepted reference, by problem id.
+    accepted: dict[str, Verdict] = {}
     failure_warnings = []
     for sample in samples:
         is_edit = Task(variants[sample["problem_id"]]).judge.applies_edits
@@ -137,10 +138,8 @@ def _judge_references(verifier: Verifier, references: list[Problem]) -> str | No
         reason = " ".join(verdict["diagnostics"].split())
         if verdict["outcome"] == Outcome.INFRA_ERROR:
             raise InfraError(f"problem {problem_id}: {reason}")
-        # A SQL reference fails with CONSTANT_RESULT if a constant would match its result. That does
-        # not stop the run.
-        if verdict["outcome"] == Outcome.PASSED or reason == CONSTANT_RESULT:
-            accepted[problem_id] = reason
+        if verdict["outcome"] == Outcome.PASSED or verdict["cause"] == VerdictCause.CONSTANT_RESULT:
+            accepted[problem_id] = Verdict(**verdict)
             continue
         failure_warnings.append(f"warning: problem {problem_id} will not be scored: {reason:.300}")
         have_all_failed = len(failure_warnings) >= len(samples)

@@ -75,8 +75,9 @@ def check_versions(known: Collection[str], computing: str | None, report: Report
             faults.append(f"node {name_of(node)}: {', '.join(mismatches)}")
     if faults:
         raise ResourceError(
-            f"{'; '.join(faults)}: install the same versions on all nodes (docs/cluster.md), or "
-            "set ray.same_versions=false"
+            "; ".join(faults),
+            advice="install the same versions on all nodes (docs/cluster.md), or set "
+            "ray.same_versions=false",
         )
     return answered
 

@@ -183,9 +183,9 @@ class BaseSandbox:
             raise ResourceError(f"no sandbox works here: {failures[BUBBLEWRAP]}")
         reasons = "; ".join(f"{tier}: {failure}" for tier, failure in failures.items())
         raise ResourceError(
-            f"no sandbox works here ({reasons}): {INSTALL}, and allow user namespaces "
-            "(`halo-forge doctor` shows how); or set verify.unsafe_no_sandbox=true to run "
-            "model-written code without isolation"
+            f"no sandbox works here ({reasons})",
+            advice=f"{INSTALL}, and allow user namespaces (`halo-forge doctor` shows how); or set "
+            "verify.unsafe_no_sandbox=true to run model-written code without isolation",
         )
 
     @property

@@ -17,7 +17,7 @@ import weakref
 from collections.abc import Mapping, Sequence
 from types import ModuleType
 
-from haloforge.errors import InfraError
+from haloforge.errors import InfraError, MissingToolError
 from haloforge.sandbox import (
     box_files,
     first_process,
@@ -108,7 +108,7 @@ class Launcher:
                         start_new_session=True,
                     )
                 except OSError as error:
-                    raise InfraError(
+                    raise MissingToolError(
                         f"cannot start {command[0]}, which sandboxes need: {error}; run "
                         "`halo-forge doctor` to see what is missing"
                     ) from error

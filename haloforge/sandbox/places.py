@@ -224,7 +224,7 @@ def output_of(argv: Sequence[str | Path], environment: Mapping[str, str] | None 
         ).stdout
     except (OSError, subprocess.SubprocessError) as error:
         raise ResourceError(
-            f"{argv[0]} does not run ({error}); check that it is installed correctly"
+            f"{argv[0]} does not run ({error})", advice="check that it is installed correctly"
         ) from error
 
 

@@ -127,6 +127,19 @@ class Repair(Row):
     """The message that tells the model how its program failed."""
 
 
+class VerdictCause(StrEnum):
+    """The circumstances of a verdict that commands treat specially."""
+
+    MISSING_TOOL = "missing_tool"
+    """An `infra_error`, because the verifier's node lacks a compiler or another tool."""
+    CONSTANT_RESULT = "constant_result"
+    """A `problem_error`, because a constant would match the result of the reference query."""
+    PASSES_UNCHANGED = "passes_unchanged"
+    """A `problem_error`, because the project passes its tests without any change."""
+    SKIPPED_TESTS = "skipped_tests"
+    """A pass, although the project turns off some of its tests."""
+
+
 class Verdict(Row):
     """The result of judging one sample.
 
@@ -168,11 +181,19 @@ class Verdict(Row):
     fixed_code: str | None = None
     """With `verify.compiler_fixes`, the program after the compiler's fixes, if it then passes its
     tests. The other fields describe the program as it was written."""
+    failed_test: str | None = None
+    """The test that decided the outcome: its number among the problem's `tests`, counted from 1, or
+    the name that a project's test runner gives it."""
+    test_result: str | None = None
+    """What the program did in a numbered test: the beginning of its output, or in parentheses how
+    it failed."""
+    cause: VerdictCause | None = None
 
 
 _ARROW_TYPES: dict[Any, pa.DataType] = {
     str: pa.string(),
     Outcome: pa.string(),
+    VerdictCause: pa.string(),
     int: pa.int32(),
     float: pa.float32(),
     bool: pa.bool_(),

@@ -26,7 +26,7 @@ from haloforge.tasks.benchmark_problems import (
     with_protocol,
 )
 from haloforge.tasks.demonstrations import reference_answer
-from haloforge.tasks.problems import choose_problems
+from haloforge.tasks.problems import training_problems
 from haloforge.tasks.sft import common_system
 
 _MAX_MEASURED_REFERENCES = 1000  # At most this many reference solutions are tokenized.
@@ -105,7 +105,7 @@ def _prompt_sets(session: Session, work: Work, policies: Sequence[Policy]) -> It
     settings = session.settings
     benchmarks = [*work.benchmarks]
     if work.raft:
-        problems = choose_problems(settings.raft, settings.language, sql=settings.sql).problems
+        problems = training_problems(settings).problems
         yield PromptSet(
             longest_prompt=max(_longest_prompt(session, each, problems) for each in policies),
             reference=_reference_length(session, policies[0], problems),

@@ -10,11 +10,8 @@ A `Work` lists the stages that the command will run (SFT, RAFT and benchmarks), 
 """
 
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import replace
 from math import ceil
-
-import yaml
 
 from haloforge.benchmark.served import ServedPolicy
 from haloforge.config import Settings
@@ -27,10 +24,8 @@ from haloforge.rollout.vllm_arguments import CPU_KV_CACHE_GB
 from haloforge.runtime.session import Session
 from haloforge.stages.data_lengths import Work, measure, own_max_tokens
 from haloforge.stages.dropout import began_with_first_dropout, with_first_dropout
-from haloforge.store.layout import CONFIG
-from haloforge.store.run import stored_identity
+from haloforge.store.run import stored_identity, stored_settings
 from haloforge.store.storage import is_served
-from haloforge.tasks import format_5
 from haloforge.train.settings import TrainSettings
 
 MAX_TOKENS = "rollout.max_tokens"
@@ -62,11 +57,7 @@ def choose_lengths(session: Session, work: Work) -> None:
     if resumed:
         session.report.say(f"lengths: the resumed run keeps {_format_values(settings, [*resumed])}")
     if to_choose:
-        has_begun = any(map(stored_identity, filter(None, work.resumes)))
-        # Measuring reads the run's data. A run that release 0.5.0 began (run format 5) may have
-        # files that today's readers refuse, so a resumed run may fall back to the old rules.
-        with format_5.resuming(has_begun):
-            settings, reasons = _fit_lengths(session, settings, work)
+        settings, reasons = _fit_lengths(session, settings, work)
         session.report.say(f"lengths: chose {_format_values(settings, to_choose)}, since {reasons}")
     # Store the limits as defaults, because a benchmark suite overrides only limits that are unset.
     rollout = session.settings.rollout.with_defaults(
@@ -134,9 +125,8 @@ def _stored_lengths(work: Work) -> dict[str, int]:
         elif is_raft:
             # Unlike a benchmark, RAFT must keep its context length, because that length decides
             # which problems are left out.
-            with suppress(OSError, KeyError, TypeError, yaml.YAMLError):
-                config = yaml.safe_load((folder / CONFIG).read_text(encoding="utf-8"))
-                lengths[CONTEXT] = config["rollout"]["max_model_len"]
+            if stored := stored_settings(folder).get(CONTEXT):
+                lengths[CONTEXT] = stored
     return lengths
 
 

@@ -25,6 +25,7 @@ from haloforge.raft.lengths import fitting_problems
 from haloforge.runtime.session import Session
 from haloforge.stages.control import Control
 from haloforge.stages.data_lengths import Work
+from haloforge.stages.last_weights import offering_last_weights
 from haloforge.stages.lengths import choose_lengths
 from haloforge.stages.pipeline_data import with_pipeline_data
 from haloforge.stages.preflight import check_pipeline, may_resume
@@ -35,9 +36,8 @@ from haloforge.store.outputs import archive, claim
 from haloforge.store.remote import displayed_location, run_folder
 from haloforge.store.run import peek_record, stored_identity, write_atomic
 from haloforge.store.storage import is_served
-from haloforge.tasks import format_5
 from haloforge.tasks.benchmark_problems import extra_settings, with_long_context
-from haloforge.tasks.problems import choose_problems
+from haloforge.tasks.problems import training_problems
 from haloforge.tasks.sft import common_system
 
 SUMMARY = "summary.json"
@@ -57,7 +57,7 @@ def pipeline(settings: Settings, fresh: bool = False) -> dict[str, Result]:
     output = run_folder(settings.output)
     # Lock the folder. With `fresh`, an old run in it is archived first.
     claim(output, (SECONDS,), fresh)
-    settings = with_pipeline_data(settings, output)
+    settings = with_pipeline_data(settings, output).resuming(output)
     if "://" in settings.output and not may_resume(output):
         # Only the local copy of the folder shows that this run is new.
         check_pipeline(settings, fresh=True)
@@ -67,8 +67,7 @@ def pipeline(settings: Settings, fresh: bool = False) -> dict[str, Result]:
     config = settings.model_dump(mode="json")
     benchmarks = [settings, *extra_settings(settings).values()]
     with (
-        # A resumed run may read its data by the rules of release 0.5.0, if today's rules refuse it.
-        format_5.resuming(may_resume(output)),
+        offering_last_weights("raft train --checkpoint", output / "raft", output / "sft"),
         Session(with_long_context(settings, benchmarks)) as session,
         session.observer.run(output, "pipeline", config),
     ):
@@ -230,7 +229,7 @@ def _check_lengths(session: Session, policy: Policy) -> None:
         # The model that SFT produces will have this system prompt.
         policy = replace(policy, system=common_system(conversations))
     teacher = resolve_policy(teacher_name) if teacher_name and not is_served(teacher_name) else None
-    problems = choose_problems(settings.raft, settings.language, sql=settings.sql).problems
+    problems = training_problems(settings).problems
     fitting_problems(session, policy, problems, teacher)  # It is called only for its errors.
 
 

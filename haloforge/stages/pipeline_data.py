@@ -4,15 +4,12 @@ Each stage defaults to the starter set, so that a pipeline runs without any sett
 user's data, those defaults would fine-tune on C++ exercises, and measure the gain on them.
 """
 
-from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-import yaml
-
 from haloforge.config import Settings
 from haloforge.errors import InputError
-from haloforge.store.layout import CONFIG
+from haloforge.store.run import stored_settings
 from haloforge.tasks.bundled import STARTER
 from haloforge.tasks.suites import PREFIX
 
@@ -56,7 +53,4 @@ def with_pipeline_data(settings: Settings, run: Path | None) -> Settings:
 
 def _stored_setting(run: Path, stage: str, key: str) -> Any:
     """Returns a setting of the pipeline in `run` as its first stage stored it, or else None."""
-    with suppress(OSError, KeyError, TypeError, yaml.YAMLError):
-        text = (run / "benchmark" / "base" / CONFIG).read_text(encoding="utf-8")
-        return yaml.safe_load(text)[stage][key]
-    return None
+    return stored_settings(run / "benchmark" / "base").get(f"{stage}.{key}")

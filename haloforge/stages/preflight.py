@@ -2,12 +2,10 @@
 
 Each `check_*` function belongs to one command. It calls the loaders that the command will use, and
 often discards their results, because only their errors matter here.
-
-A run of release 0.5.0 may use a file that today's readers refuse. Within `format_5.resuming(True)`,
-such a file is read by that release's rules instead, so that the checks let the run resume.
 """
 
 from collections.abc import Iterable, Sequence
+from functools import partial
 from pathlib import Path
 
 from haloforge.config import Settings
@@ -25,7 +23,6 @@ from haloforge.serve.access import check_access
 from haloforge.stages.pipeline_data import stages_without_data, with_pipeline_data
 from haloforge.store.layout import IDENTITY
 from haloforge.store.storage import is_served, require_persistent_output
-from haloforge.tasks import format_5
 from haloforge.tasks.benchmark_problems import (
     eval_settings,
     extra_settings,
@@ -35,7 +32,7 @@ from haloforge.tasks.benchmark_problems import (
 )
 from haloforge.tasks.demonstrations import reference_answer
 from haloforge.tasks.keys import question_digest, question_of
-from haloforge.tasks.problems import choose_problems, stored_problems_digest
+from haloforge.tasks.problems import training_problems
 from haloforge.tasks.reading_report import say_once
 from haloforge.tasks.sft import read_sft
 from haloforge.tasks.suites import PREFIX, suite_named
@@ -60,15 +57,11 @@ def check_sft(settings: Settings) -> None:
     _check_checkpoints(settings)
     if settings.model is not None:
         check_model(settings.model)
-    with format_5.resuming(may_resume(settings.sft.output)):
-        read_sft(
-            settings.sft.data,
-            settings.language,
-            difficulty=settings.sft.difficulty,
-            sql=settings.sql,
-        )
-        if isinstance(settings.sft.validation, str):
-            read_sft(settings.sft.validation, settings.language, sql=settings.sql)
+    settings = settings.resuming(settings.sft.output)
+    read = partial(read_sft, language=settings.language, sql=settings.sql, runs=settings.resumes)
+    read(settings.sft.data, difficulty=settings.sft.difficulty)
+    if isinstance(settings.sft.validation, str):
+        read(settings.sft.validation)
 
 
 def check_raft(settings: Settings, output: str | None = None) -> Sifted:
@@ -86,14 +79,9 @@ def check_raft(settings: Settings, output: str | None = None) -> Sifted:
             check_model(name)
     if settings.raft.teacher and not is_served(settings.raft.teacher):
         check_model(settings.raft.teacher)
-    # A resumed run must read its problems as it did when it began, which their digest identifies.
     output = output or settings.raft.output
-    begun = stored_problems_digest(Path(output))
-    resumes = may_resume(output)
-    with format_5.resuming(resumes):
-        problems = choose_problems(
-            settings.raft, settings.language, begun=begun, sql=settings.sql
-        ).problems
+    settings = settings.resuming(output)
+    problems = training_problems(settings).problems
     if settings.verify.compiler_fixes and not any(p.language == "rust" for p in problems):
         raise InputError(
             f"verify.compiler_fixes needs problems in Rust, but {settings.raft.prompts} has none; "
@@ -115,8 +103,7 @@ def check_raft(settings: Settings, output: str | None = None) -> Sifted:
     check_problems(settings, problems)
     _check_tools(settings, problems, settings.raft.prompts)
     if settings.raft.eval_prompts is not None:
-        with format_5.resuming(resumes):
-            held_out = read_source(settings.raft.eval_prompts, eval_settings(settings))
+        held_out = read_source(settings.raft.eval_prompts, eval_settings(settings))
         check_problems(settings, held_out)
         _check_no_overlap(problems, held_out, "raft.eval_prompts")
     if "://" in output:  # Only the run itself can tell whether it has begun.
@@ -141,8 +128,7 @@ def check_benchmark(
                 f"k={k} cannot be estimated from {plural(chosen.samples, 'sample')} per problem; "
                 "raise --samples or lower --k"
             )
-    with format_5.resuming(may_resume(*outputs)):
-        problems = problems_to_measure(settings).problems
+    problems = problems_to_measure(settings.resuming(*outputs)).problems
     check_problems(settings, problems)
     _check_tools(settings, problems, chosen.prompts)
 
@@ -219,16 +205,12 @@ def check_pipeline(settings: Settings, fresh: bool = False) -> None:
             "--control compares RAFT with a longer SFT, so it needs the settings sft.data and "
             "raft.eval_prompts; set both, or remove --control"
         )
-    with format_5.resuming(not fresh and may_resume(settings.output)):
-        _check_stages(settings, fresh)
-
-
-def _check_stages(settings: Settings, fresh: bool) -> None:
+    settings = settings.resuming(None if fresh else settings.output)
     is_new = fresh or not may_resume(settings.output)
     check_sft(settings)
     check_raft(settings, f"{settings.output}/raft")
     check_benchmark(settings)
-    trained = choose_problems(settings.raft, settings.language, sql=settings.sql).problems
+    trained = training_problems(settings).problems
     if settings.sft.data == settings.raft.prompts:
         # SFT trains on all problems in the file, and not only on RAFT's selection.
         trained = read_source(settings.raft.prompts, settings)
@@ -267,7 +249,13 @@ def _check_no_sft_overlap(
     setting to its problems. A run that is being resumed gets only a warning."""
     sft = settings.sft
     rows = read_sft(
-        sft.data, settings.language, settings.system, sft.difficulty, sft.limit, sql=settings.sql
+        sft.data,
+        settings.language,
+        settings.system,
+        sft.difficulty,
+        sft.limit,
+        settings.sql,
+        settings.resumes,
     )
     # A row is a conversation. Its prompt is all turns but the last, which is the completion.
     answered = {question_digest(row[:-1]) for row in rows}

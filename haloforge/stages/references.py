@@ -89,7 +89,7 @@ def check_references(session: Session, problems: Sequence[Problem]) -> list[Refe
         holds = is_solved(verdict.outcome, tested=has_tests(problem))
         results.append(ReferenceResult(problem, str(problem.language), verdict, holds))
     # Warn if a reference passed while some of its tests were skipped.
-    if warning := skip_warning({r.problem.problem_id: r.verdict.diagnostics for r in results}):
+    if warning := skip_warning({r.problem.problem_id: r.verdict for r in results}):
         session.report.warn(warning)
     return results
 

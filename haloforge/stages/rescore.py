@@ -12,7 +12,6 @@ import os
 import shutil
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import islice
 from pathlib import Path
@@ -35,7 +34,7 @@ from haloforge.store.lock import LOCK, release
 from haloforge.store.outputs import Outputs, is_free
 from haloforge.store.run import Identity, differences, open_run
 from haloforge.tasks.benchmark_problems import read_source
-from haloforge.tasks.problems import earlier_readings, prompts_digest, stored_problems_digest
+from haloforge.tasks.problems import prompts_digest
 from haloforge.tasks.readiness import unready_tasks
 from haloforge.tasks.samples import SampleFileScan, read_samples, scan
 from haloforge.tasks.sql.predictions import has_queries, problem_order
@@ -106,11 +105,7 @@ def plan(
         )
     problems_by_id = None
     if problems is not None:
-        resumed_output = None if fresh else output
-        problems_by_id = {
-            problem.problem_id: problem
-            for problem in _read_problems(problems, settings, resumed_output)
-        }
+        problems_by_id = {each.problem_id: each for each in read_source(problems, settings)}
     known_problems = [*(problems_by_id or {}).values()]
     # A file of SQL predictions has no problem ids, so its queries are matched by position.
     order = problem_order(source, problems, known_problems) if has_queries(source) else []
@@ -186,21 +181,6 @@ def _restore(rescoring: Rescoring) -> None:
         for index, verdict in enumerate(_read_verdicts(rescoring.output)):
             if verdict["sample_id"] not in committed:
                 writer.add(_without_text({**verdict, "index": index}), verdict)
-
-
-def _read_problems(source: str, settings: Settings, output: Path | None) -> list[Problem]:
-    """Returns the problems in `source`. Older versions of haloforge parsed some files differently.
-    If such a version started `output`, its parsing is used, so that the job can resume."""
-    stored_digest = None
-    if output is not None:
-        stored_digest = stored_problems_digest(output.with_name(f"{output.name}.work"))
-        with suppress(OSError, KeyError, ValueError, TypeError, pa.ArrowException):
-            stored_digest = json.loads(pq.read_schema(output).metadata[IDENTITY])["problems"]
-    if stored_digest:
-        for earlier in earlier_readings(source, settings.language):
-            if prompts_digest(earlier) == stored_digest:
-                return earlier
-    return read_source(source, settings)
 
 
 def judge_all(

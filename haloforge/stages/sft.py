@@ -1,10 +1,8 @@
 """Supervised fine-tuning (SFT), the stage before RAFT."""
 
 from collections.abc import Sequence
-from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
-from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -25,9 +23,8 @@ from haloforge.runtime.session import Session
 from haloforge.schema import Message, digest, digest_of
 from haloforge.store.layout import FINAL
 from haloforge.store.run import identity_of, open_run, stored_identity
-from haloforge.tasks import format_5, format_6
 from haloforge.tasks.encoding import encode_example
-from haloforge.tasks.sft import common_system, digests_of, hold_out, read_sft
+from haloforge.tasks.sft import common_system, digests_of, hold_out, read_sft, store_conversations
 from haloforge.tasks.tools import has_tools
 from haloforge.train.attention import BLOCK_TOKENS
 from haloforge.train.batching import Batcher
@@ -61,7 +58,8 @@ def sft(
     are given, they replace the session's settings. Raises InputError if `output` holds another run.
     """
     settings = settings or session.settings
-    rows, held_out, training = read_inputs(settings) if fresh else inputs_of(settings, output)
+    settings = settings.resuming(None if fresh else output)
+    rows, held_out, training = read_inputs(settings)
     check_trainable(policy, training)
     # A run may resume only if these values are unchanged. SETTINGS_WITHOUT_EFFECT_ON_WEIGHTS names
     # the settings that do not affect the trained weights.
@@ -84,6 +82,9 @@ def sft(
     # `open_run` stores the identity, or checks it against the stored one, and returns the run's id.
     run_id = open_run(output, identity, fresh, {"weights": policy.digest})
     save_settings(settings, output)
+    for source in (settings.sft.data, settings.sft.validation):
+        if isinstance(source, str):
+            store_conversations(output, source, settings)
     if is_trained(target):
         session.report.say(f"sft: {target} already exists")
         session.report.reused()  # A skipped stage must not count in estimates of the time left.
@@ -188,58 +189,9 @@ def _grouping_advice(examples: "Examples", training: TrainSettings) -> str | Non
     )
 
 
-def inputs_of(settings: Settings, output: Path) -> Inputs:
-    """Returns the inputs of the run in `output`. If an earlier release began that run, the data is
-    read the way that release read it."""
-    # `format_5` switches the readers to the rules of release 0.5.0. Within `resuming`, they do so
-    # only for a file that today's rules refuse.
-    with format_5.resuming(has_begun=bool(stored_identity(output))):
-        inputs = read_inputs(settings)
-    # Look for the way of reading that gives the stored digests. A new run has none (KeyError).
-    with suppress(KeyError, InputError):
-        stored = stored_identity(output)
-        stored_digests = stored["data"], stored.get("validation", digest_of([]))
-        # Each of these makes `read_sft` read a file as one earlier release did, newest first.
-        earlier_options: tuple[dict[str, bool], ...] = (
-            {},  # Release 0.5.0 needs only `format_5.reading`.
-            {"format_4": True},
-            {"format_3": True},
-            {"keep_empty": True},
-            {"keep_empty": True, "beside": False},
-        )
-        # As a decorator, `reading()` applies the rules of release 0.5.0 to each call.
-        read_as_earlier = format_5.reading()(read_inputs)
-        earlier = (read_as_earlier(settings, **options) for options in earlier_options)
-        in_format_6 = map(format_6.reading()(read_inputs), [settings])
-        for rows, held_out, training in chain([inputs], in_format_6, earlier):
-            if stored_digests == (digest_of(rows), digest_of(held_out)):
-                return rows, held_out, training
-    return inputs
-
-
-def read_inputs(
-    settings: Settings,
-    beside: bool = True,
-    keep_empty: bool = False,
-    format_3: bool = False,
-    format_4: bool = False,
-) -> Inputs:
-    """Returns the conversations to train on, the held-out conversations, and the training settings.
-
-    The other arguments read the data as an earlier release did, so that its runs can resume.
-    `beside=False` ignores system prompts and reasoning in separate fields, and `keep_empty` keeps
-    rows with an empty turn. `format_3` ignores tools and omits some notes from questions, and
-    `format_4` reads tools in an older way.
-    """
+def read_inputs(settings: Settings) -> Inputs:
     config = settings.sft
-    read = partial(
-        read_sft,
-        beside=beside,
-        keep_empty=keep_empty,
-        format_3=format_3,
-        format_4=format_4,
-        sql=settings.sql,
-    )
+    read = partial(read_sft, sql=settings.sql, runs=settings.resumes)
     rows = read(config.data, settings.language, settings.system, config.difficulty, config.limit)
     held_out: Sequence[list[Message]] = []
     if isinstance(config.validation, str):

@@ -8,7 +8,6 @@ holds a digest of its settings and data, so that results of different experiment
 import json
 import os
 from collections.abc import Iterable, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -26,18 +25,15 @@ from haloforge.runtime.default_model import (
     began_with_former_default,
     policy_of_run,
 )
-from haloforge.schema import Problem, digest
+from haloforge.schema import digest
 from haloforge.stages.dropout import began_with_first_dropout, with_first_dropout
 from haloforge.stages.pipeline import SUMMARY, extra_results, pipeline
 from haloforge.stages.pipeline_data import stages_without_data, with_pipeline_data
-from haloforge.stages.preflight import may_resume
 from haloforge.store.outputs import Outputs, archive, is_free, never_replaceable
 from haloforge.store.remote import run_folder
 from haloforge.store.run import identity_of, peek_record
-from haloforge.tasks import format_5, format_6
 from haloforge.tasks.benchmark_problems import extra_settings, problems_to_measure
-from haloforge.tasks.language_request import as_format_3
-from haloforge.tasks.problems import Choice, as_released, choose_problems, prompts_digest
+from haloforge.tasks.problems import choose_problems, prompts_digest, training_problems
 from haloforge.tasks.sft import read_sft
 from haloforge.tasks.suites import suite_of
 
@@ -82,6 +78,8 @@ def study(runs: Sequence[Settings], results: Path, fresh: bool = False) -> Study
                 archive(folder)
     if any(_has_first_dropout(settings, paths[settings.seed]) for settings in runs):
         runs = [with_first_dropout(settings) for settings in runs]
+    # All seeds read their data as the first one did.
+    runs = [settings.resuming(runs[0].output, settings.output) for settings in runs]
     records = dict[int, dict[str, Any]]()
     # An `Outputs` writes a file through a temporary one. `is_free` means that no result exists yet.
     outputs = dict[int, Outputs]()
@@ -94,10 +92,7 @@ def study(runs: Sequence[Settings], results: Path, fresh: bool = False) -> Study
             records[settings.seed] = _read_record(path, settings)
     for settings in runs:
         if settings.seed not in records:
-            # The study may have begun under release 0.5.0, which accepted some data files that are
-            # now refused. `resuming` lets all its seeds read such files by the old rules.
-            with format_5.resuming(bool(records) or may_resume(run_folder(settings.output))):
-                record = _seed_record(settings, pipeline(_with_model_of(runs[0], settings)))
+            record = _seed_record(settings, pipeline(_with_model_of(runs[0], settings)))
             with outputs[settings.seed].making() as [temporary]:
                 write_lines(temporary, [_as_text(record)])
             records[settings.seed] = record
@@ -111,7 +106,7 @@ def _has_first_dropout(settings: Settings, result: Path) -> bool:
         return False
     made_with = peek_record(result).get("settings_digest")
     if made_with:
-        return _is_digest_of(made_with, with_first_dropout(settings))
+        return bool(made_with == _settings_digest(with_first_dropout(settings)))
     return began_with_first_dropout(run_folder(settings.output) / name for name in ("sft", "raft"))
 
 
@@ -258,15 +253,8 @@ def _scores_of(problem: str, result: Result) -> dict[str, float]:
     }
 
 
-def _settings_digest(
-    settings: Settings, released: bool = False, format_3: bool = False, format_4: bool = False
-) -> str:
-    """Returns a digest of the settings and data that determine the result, except the seed.
-
-    Three flags read the data files as an earlier version did, to reproduce that version's digest:
-    `released` for the first two releases, and `format_3` and `format_4` for the releases that
-    stored their runs in versions 3 and 4 of the file format.
-    """
+def _settings_digest(settings: Settings) -> str:
+    """Returns a digest of the settings and data that determine the result, except the seed."""
     # Neither the number of engines nor their automatic batch size changes a completion.
     # Seeding does not change the distribution of the samples.
     ignored_rollout = {"engines", "seeded"}
@@ -290,18 +278,14 @@ def _settings_digest(
             settings.benchmark, {"exclude", "data_dir", "from_date", "to_date"}
         ),
     }
-
-    def problems_of(choice: Choice) -> list[Problem]:
-        earlier = as_released(choice.prompts, settings.language) if released else None
-        problems = choose_problems(choice, settings.language, earlier, sql=settings.sql).problems
-        return [*map(as_format_3, problems)] if format_3 else problems
-
-    # A suite is a public benchmark, such as HumanEval, which has its own way to load problems.
-    is_suite = suite_of(settings.benchmark.prompts) is not None
-    benchmark_problems = (
-        problems_to_measure(settings).problems if is_suite else problems_of(settings.benchmark)
-    )
-    problems = [problems_of(settings.raft), benchmark_problems]
+    if suite_of(settings.benchmark.prompts):
+        measured = problems_to_measure(settings).problems
+    else:
+        language = settings.language
+        measured, _ = choose_problems(
+            settings.benchmark, language, None, settings.sql, settings.resumes
+        )
+    problems = [training_problems(settings).problems, measured]
     problems += [problems_to_measure(extra).problems for extra in extra_settings(settings).values()]
     sft_settings = settings.sft
     rows = read_sft(
@@ -310,10 +294,8 @@ def _settings_digest(
         settings.system,
         sft_settings.difficulty,
         sft_settings.limit,
-        keep_empty=released,
-        format_3=format_3,
-        format_4=format_4,
-        sql=settings.sql,
+        settings.sql,
+        settings.resumes,
     )
     return digest(json.dumps(identity, sort_keys=True), *map(prompts_digest, problems), *rows)
 
@@ -328,7 +310,7 @@ def _read_record(path: Path, settings: Settings) -> dict[str, Any]:
             f"{path}: cannot be read as a seed's result, so it is damaged or comes from "
             "elsewhere; move the file away, and that seed runs again"
         ) from None
-    if not _is_digest_of(made_with, settings):
+    if made_with != _settings_digest(settings):
         raise InputError(
             f"{path} was made with other settings or problems; move the file away to repeat this "
             "seed, or use another --results"
@@ -342,15 +324,6 @@ def _read_record(path: Path, settings: Settings) -> dict[str, Any]:
     return record
 
 
-def _is_digest_of(made_with: str, settings: Settings) -> bool:
-    # A data file that is now refused is read by the rules of release 0.5.0, as in `study`.
-    with format_5.resuming(has_begun=True):
-        is_current = made_with == _settings_digest(settings)
-    with suppress(InputError), format_6.reading():
-        is_current = is_current or made_with == _settings_digest(settings)
-    return is_current or _is_earlier_digest(made_with, settings)
-
-
 def _base_digest(settings: Settings) -> str | None:
     """Returns the digest of this seed's base model, or None if that needs the Hub or the cluster.
 
@@ -360,22 +333,6 @@ def _base_digest(settings: Settings) -> str | None:
     if name is None or not (is_pinned(name) or Path(name).is_dir()):
         return None
     return policy_of_run(name, run_folder(settings.output)).base.digest
-
-
-@format_5.reading()
-def _is_earlier_digest(made_with: str, settings: Settings) -> bool:
-    """Returns whether an earlier release computed the digest `made_with` for these settings.
-    The decorator makes it read the data files by the rules of release 0.5.0."""
-    if made_with == _settings_digest(settings):  # This is the digest of release 0.5.0.
-        return True
-    if made_with == _settings_digest(settings, format_4=True):
-        return True
-    if made_with == _settings_digest(settings, format_3=True):
-        return True
-    try:
-        return made_with == _settings_digest(settings, released=True)
-    except InputError:  # Earlier releases could not read these files.
-        return False
 
 
 def _as_text(record: Mapping[str, Any]) -> str:

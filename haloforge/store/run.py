@@ -16,12 +16,13 @@ from errno import EINVAL, ENOTSUP
 from pathlib import Path
 from typing import Any, BinaryIO
 
+import yaml
 from pydantic import BaseModel
 
-from haloforge.errors import InfraError, InputError
+from haloforge.errors import ChangedDataError, InfraError, InputError
 from haloforge.schema import digest, sample_id
 from haloforge.store.atomic import replacing
-from haloforge.store.layout import CORRUPT, IDENTITY, LOGS, SAMPLES, TENSORBOARD, RunFolder
+from haloforge.store.layout import CONFIG, CORRUPT, IDENTITY, LOGS, SAMPLES, TENSORBOARD, RunFolder
 from haloforge.store.lock import require_run_folder_present
 from haloforge.store.outputs import claim
 from haloforge.store.reader import read_batches
@@ -49,6 +50,7 @@ FIRST_DEFAULTS: dict[str, Any] = {
 An identity omits a setting that has its original default. Old runs thus keep their identity, and
 still differ from runs that use the new default.
 """
+_DATA = ("problems", "data", "validation")
 _FITTED_TO_HARDWARE = {"TrainSettings.batch_size"}
 """Settings that are fitted to the hardware if they are None. An identity omits them in that
 case."""
@@ -112,9 +114,10 @@ def open_run(
     # A noted value that the stored identity lacks is filled in, so it does not count as a change.
     changed = differences({**noted, **before}, {**identity, **noted})
     if changed:
-        raise InputError(
-            f"{folder} holds a run with different inputs or settings ({'; '.join(changed)}); undo "
-            "the change, use another --output, or archive the old run with --fresh"
+        has_other_data = any(before.get(name) != identity.get(name) for name in _DATA)
+        raise (ChangedDataError if has_other_data else InputError)(
+            f"{folder} holds a run with different inputs or settings ({'; '.join(changed)})",
+            advice="undo the change, use another --output, or archive the old run with --fresh",
         )
     return digest(text)
 
@@ -195,6 +198,19 @@ def peek_record(path: Path) -> dict[str, Any]:
 def stored_identity(folder: Path) -> Identity:
     """Returns the identity of the run in `folder`, or `{}` if no run has started there."""
     return peek_record(folder / IDENTITY)
+
+
+def stored_settings(folder: Path) -> dict[str, Any]:
+    """Returns the settings of the run in `folder` by their dotted names, such as `raft.cycles`, or
+    `{}` if they cannot be read. They are not validated, since another version may have stored
+    them."""
+    flat: dict[str, Any] = {}
+    with suppress(OSError, ValueError, AttributeError, yaml.YAMLError):
+        for name, value in yaml.safe_load((folder / CONFIG).read_text("utf-8")).items():
+            flat[name] = value
+            if isinstance(value, dict):
+                flat |= {f"{name}.{field}": value[field] for field in value}
+    return flat
 
 
 def _archive_corrupt(path: Path) -> None:

@@ -2,6 +2,7 @@
 
 import hashlib
 from collections.abc import Iterable
+from pathlib import Path
 from typing import Any
 
 
@@ -16,3 +17,12 @@ def digest_of(parts: Iterable[Any]) -> str:
     for part in parts:
         sha.update(str(part).encode() + b"\0")
     return sha.hexdigest()[:16]
+
+
+def source_digest(*packages: str) -> str:
+    """Returns a digest of the files in these packages of haloforge, which changes with their
+    code."""
+    root = Path(__file__).parents[1]
+    found = (file for package in packages for file in sorted((root / package).rglob("*")))
+    files = [file for file in found if file.suffix in (".py", ".c", ".yaml")]
+    return hashlib.sha256(b"\0".join(map(Path.read_bytes, files))).hexdigest()[:16]

@@ -10,7 +10,7 @@ is a row's file and line, for error messages.
   `attachments.py`, `patches.py`, `repair.py` and `sql/`.
 - Rows to conversations: `conversations.py`, `turns.py`, `demonstrations.py`, `tools.py`
   and `hermes.py`.
-- Reading rows as earlier releases did, so that their runs resume: `format_4.py` to `format_6.py`.
+- Storing what a run read, so that later versions resume it: `readings.py`.
 - Conversations to tokens: `prompt_styles.py`, `chat.py`, `encoding.py`, `replies.py` and
   `tool_replies.py`.
 - Benchmarks: `benchmark_problems.py`, `sql_protocols.py`, `readiness.py`, `samples.py` and

@@ -21,7 +21,6 @@ from typing import Any
 from haloforge.errors import InputError
 from haloforge.schema import PATCH_FIELDS, PROJECT_FIELDS
 from haloforge.store.storage import split_address_options, within
-from haloforge.tasks import format_6
 from haloforge.tasks.literals import unpacked
 from haloforge.verify.extraction.answer_files import as_completion
 from haloforge.verify.kinds import judge_named
@@ -106,7 +105,7 @@ def _has_typed_calls(row: Mapping[str, Any]) -> bool:
     if not is_python and signature.startswith("def "):
         return True
     # Data sets have unrelated columns of this name too, so here the tests must look like calls.
-    if "(" not in signature or format_6.is_active():
+    if "(" not in signature:
         return False
     tests = next((row[name] for name in _TEST_COLUMNS if row.get(name) is not None), row)
     tests = unpacked(tests)
@@ -219,7 +218,7 @@ def with_attachments(row: dict[str, Any], place: str) -> dict[str, Any]:
             return _with_database(row, place)
         return _with_project(row, place) if row.keys() & {*PROJECT_FIELDS} else row
     except InputError as error:
-        raise InputError(f"{place}: {error}") from None
+        raise InputError(f"{error}", place=place) from None
 
 
 def _with_database(row: dict[str, Any], place: str) -> dict[str, Any]:

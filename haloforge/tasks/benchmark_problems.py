@@ -37,20 +37,17 @@ class Measured(NamedTuple):
     from a suite."""
 
 
-def problems_to_measure(
-    settings: "Settings", chat: bool = True, begun: str | None = None
-) -> Measured:
+def problems_to_measure(settings: "Settings", chat: bool = True) -> Measured:
     """Returns the problems that the `benchmark` settings select.
 
     `chat` says whether the model has a chat template, which decides what the prompt style `auto`
-    means. `begun` is the stored digest of a resumed run's problems, with which they are read as the
-    run first read them. Raises InputError for invalid data or settings.
+    means. Raises InputError for invalid data or settings.
     """
     benchmark = settings.benchmark
     suite = suite_of(benchmark.prompts)
     if suite is None:
         problems, excluded = choose_problems(
-            benchmark, settings.language, begun=begun, sql=settings.sql
+            benchmark, settings.language, sql=settings.sql, runs=settings.resumes
         )
         return Measured(_with_official_sql_rules(problems, settings), excluded, None)
     style: Style = INSTRUCT if chat else BASE
@@ -72,8 +69,8 @@ def read_source(source: str, settings: "Settings") -> list[Problem]:
     """Returns all problems of `source`, which may be a suite, so that stored samples can be judged.
     For samples of base models, the settings must have the prompt style `base`."""
     if suite_of(source) is None:
-        problems = formatted_problems(read_problems(source, settings.language), settings.sql)
-        return _with_official_sql_rules(problems, settings)
+        problems = read_problems(source, settings.language, runs=settings.resumes)
+        return _with_official_sql_rules(formatted_problems(problems, settings.sql), settings)
     benchmark = settings.benchmark.model_copy(
         update={"prompts": source, "exclude": None, "limit": None, "difficulty": []}
     )

@@ -37,8 +37,9 @@ def refuse_misspelt(unknown: Iterable[str], fields: Collection[str], place: str)
     for column in unknown:
         if field := intended_field(column, frozenset(fields)):
             raise InputError(
-                f"{place}: field '{column}' is unknown; did you mean '{field}'? Rename it, or "
-                f"convert the file with `halo-forge data prepare --map {field}={column}`"
+                f"field '{column}' is unknown; did you mean '{field}'? Rename it, or "
+                f"convert the file with `halo-forge data prepare --map {field}={column}`",
+                place=place,
             )
 
 

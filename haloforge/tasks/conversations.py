@@ -23,7 +23,7 @@ from haloforge.tasks.columns import FALLBACK_ID_COLUMN, VERL_REWARD_COLUMNS, ref
 from haloforge.tasks.layouts import with_known_columns
 from haloforge.tasks.literals import unpacked
 from haloforge.tasks.tools import FUNCTIONS, TOOLS, TRAJECTORY, tools_of
-from haloforge.tasks.turns import THOUGHTS, WEIGHTS, read_turns, text_of, unread_fields
+from haloforge.tasks.turns import read_turns, text_of, unread_fields
 
 
 def _word_set(text: str) -> frozenset[str]:
@@ -250,9 +250,10 @@ def _pair_fields(
             column_by_field = {renames.get(column, column): column for column in filled}
             options = _map_options(question_column, answer_column, column_by_field)
             raise InputError(
-                f"{place}: the row has an unexpected field '{name}' besides '{question_column}' "
+                f"the row has an unexpected field '{name}' besides '{question_column}' "
                 f"and '{answer_column}', so it is unclear what to train on; remove that field, or "
-                f"choose the columns to use with `halo-forge data prepare {options}`"
+                f"choose the columns to use with `halo-forge data prepare {options}`",
+                place=place,
             )
     return fields
 
@@ -362,7 +363,7 @@ def text(row: Mapping[str, Any], name: str, place: str) -> str:
     if value is None or value != value:
         return ""
     if not isinstance(value, str):
-        raise InputError(f"{place}: field '{name}': expected text, found {value!r:.40}")
+        raise InputError(f"field '{name}': expected text, found {value!r:.40}", place=place)
     return value
 
 
@@ -388,18 +389,6 @@ def all_turns(row: dict[str, Any], place: str) -> list[Message]:
     return asked_turns(_turns(row, place), None, text(row, "system", place))
 
 
-def without_beside(row: dict[str, Any]) -> dict[str, Any]:
-    """Returns `row` without the system prompt's column, and without each turn's reasoning and loss
-    weight. The first release ignored these fields, and a run that it began resumes only if its rows
-    are read in the same way."""
-    row = {name: row[name] for name in row if name not in SYSTEM}
-    dropped_fields = (*THOUGHTS, *WEIGHTS)
-    for name in _CONVERSATIONS:
-        if isinstance(turns := row.get(name), list):
-            row[name] = [{n: turn[n] for n in turn if n not in dropped_fields} for turn in turns]
-    return row
-
-
 def _turns(row: dict[str, Any], place: str) -> list[Message]:
     """Returns the turns of a row that `to_native_format` has converted, from the first of the known
     columns that it has."""
@@ -412,12 +401,13 @@ def _turns(row: dict[str, Any], place: str) -> list[Message]:
         try:
             return parse_chatml(row["text"])
         except (TypeError, ValueError) as error:
-            raise InputError(f"{place}: field 'text': {error}") from None
+            raise InputError(f"field 'text': {error}", place=place) from None
     for name in ("prompt", "prefix", "question", "problem"):
         if isinstance(row.get(name), list):
             return read_turns(row[name], place, name)
         if row.get(name) is not None:
             return [{"role": "user", "content": text(row, name, place)}]
     raise InputError(
-        f"{place}: field 'prompt' is missing (a row needs 'prompt', 'messages' or ChatML in 'text')"
+        "field 'prompt' is missing (a row needs 'prompt', 'messages' or ChatML in 'text')",
+        place=place,
     )

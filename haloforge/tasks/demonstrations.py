@@ -40,21 +40,21 @@ def conversation(row: dict[str, Any], place: str) -> list[Message]:
             row = {**row, TOOLS: None}
         turns = untagged
     if reason := _broken_call(turns):
-        raise NoAnswerError(f"{place}: {reason}")
+        raise NoAnswerError(f"{reason}", place=place)
     while turns and turns[-1]["role"] != "assistant":
         turns = turns[:-1]
     if not turns:
         raise NoAnswerError(
-            f"{place}: it has no assistant turn to train on; add one, or remove the row"
+            "it has no assistant turn to train on; add one, or remove the row", place=place
         )
     if not any(turn["role"] == "user" for turn in turns):
         raise InputError(
-            f"{place}: it has no user turn, so there is no question; add one, or remove the row"
+            "it has no user turn, so there is no question; add one, or remove the row", place=place
         )
     try:
         return with_tools(turns, row)  # The row's list of tools is kept in the first user turn.
     except ValueError as error:
-        raise InputError(f"{place}: field 'tools': {error}") from None
+        raise InputError(f"field 'tools': {error}", place=place) from None
 
 
 def _shows_tools(turn: Message) -> bool:
@@ -77,7 +77,7 @@ def _broken_call(turns: list[Message]) -> str | None:
 def check_messages(messages: Any, place: str) -> None:
     """Raises an InputError that names `place` if the turns are invalid."""
     if reason := _broken_call(read_turns(messages, place)):
-        raise InputError(f"{place}: field 'messages': {reason}")
+        raise InputError(f"field 'messages': {reason}", place=place)
 
 
 def reference_conversations(problems: Iterable[Problem], language: str) -> list[list[Message]]:

@@ -14,7 +14,7 @@ from collections.abc import Callable
 
 from haloforge.languages import LANGUAGES
 from haloforge.languages.csharp import MONO_LIMITS
-from haloforge.schema import Limits, Problem
+from haloforge.schema import Problem
 from haloforge.tasks.task import Task
 from haloforge.tasks.typed_calls import signature_to_show
 from haloforge.verify.toolchains import has_only_mono
@@ -88,17 +88,6 @@ def without_note(text: str) -> str:
     """Removes the request for a SQL block, or the note on the C# compiler Mono, from the end of a
     question."""
     return _FINAL_NOTE.sub("", text)
-
-
-def as_format_3(problem: Problem) -> Problem:
-    """Returns a problem as an earlier release read it, whose run folders have format version 3.
-
-    That release added no notes on SQL or Mono, and had no special rules for SQL benchmarks. A run
-    that it began can be resumed only with exactly the same problems.
-    """
-    if problem.sql_benchmark:
-        problem = problem.model_copy(update={"sql_benchmark": None, "limits": Limits()})
-    return problem if problem.prefix else with_question(problem, without_note)
 
 
 def _with_signature_shown(problem: Problem) -> Problem:

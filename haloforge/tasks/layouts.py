@@ -7,7 +7,6 @@ add a line to `_LAYOUTS`. The forms of the tests themselves are in `forms/cases.
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 
-from haloforge.tasks import format_5
 from haloforge.tasks.literals import unpacked
 
 Columns = dict[str, Any]
@@ -33,10 +32,8 @@ class Layout(NamedTuple):
 def with_known_columns(row: Columns) -> Columns:
     """Returns a row of a data set in `_LAYOUTS` with columns that haloforge reads. Other rows are
     returned unchanged, and so is a row that has been converted already."""
-    # `format_5` is active while rows are read for a resumed run of release 0.5.0. That release
-    # renamed no columns, and the run resumes only if its problems are unchanged.
     for marks, renames, adjust in _LAYOUTS:
-        if marks <= row.keys() and not format_5.is_active():
+        if marks <= row.keys():
             new_names = {old: new for old, new in renames.items() if new not in row}
             row = adjust({new_names.get(name, name): value for name, value in row.items()})
     return row

@@ -56,8 +56,9 @@ def parse_native_problem(row: dict[str, Any], place: str) -> Problem:
     # A column that seems to hold tests must not be dropped silently.
     if is_sft_without_tests and (column := next(filter(may_hold_tests, filled_columns), None)):
         raise InputError(
-            f"{place}: field '{column}' is not read, although it may hold the tests; rename it to "
-            "'tests', or remove it"
+            f"field '{column}' is not read, although it may hold the tests; rename it to "
+            "'tests', or remove it",
+            place=place,
         )
     return parse_problem(_without_answer(row, place) if answered else row, place)
 
@@ -96,11 +97,11 @@ def parse_problem(row: dict[str, Any], place: str) -> Problem:
         try:
             json.dumps(value, ensure_ascii=False, default=str).encode()
         except UnicodeEncodeError:
-            raise InputError(f"{place}: field '{name}': {LONE_SURROGATE}") from None
+            raise InputError(f"field '{name}': {LONE_SURROGATE}", place=place) from None
     # The judge is checked first, because it decides how the other fields are read.
     if row.get("judge") and str(row["judge"]) not in JUDGES:
         expected = f"expected one of {', '.join(JUDGES)}"
-        raise InputError(f"{place}: field 'judge': {expected}, found {row['judge']!r:.40}")
+        raise InputError(f"field 'judge': {expected}, found {row['judge']!r:.40}", place=place)
     # Drop the columns that are named like a problem's field, but that this judge does not read.
     foreign = foreign_columns(row)
     row = {name: value for name, value in row.items() if name not in foreign}
@@ -129,7 +130,7 @@ def parse_problem(row: dict[str, Any], place: str) -> Problem:
         # If the model must answer with edits, the prompt has to show the code to edit.
         return with_code_shown(problem) if judge_named(judge).applies_edits else problem
     except InputError as error:
-        raise InputError(f"{place}: {error}") from None
+        raise InputError(f"{error}", place=place) from None
     except ValidationError as error:
         cause = error.errors()[0].get("ctx", {}).get("error")
         kind = BrokenCodeError if isinstance(cause, SyntaxValueError) else InputError
@@ -197,7 +198,8 @@ def _parsed_field(row: dict[str, Any], name: str, place: str) -> Any:
     is_bare_code = not value.lstrip().startswith("```")
     if name not in _BY_LANGUAGE or not is_bare_code:
         raise InputError(
-            f"{place}: field '{name}': expected a JSON object or list, found the text {value!r:.40}"
+            f"field '{name}': expected a JSON object or list, found the text {value!r:.40}",
+            place=place,
         ) from None
     default_language = "python" if row.get("test_code") else None
     language = row.get("language") or judge_named(row.get("judge")).language or default_language
@@ -206,8 +208,9 @@ def _parsed_field(row: dict[str, Any], name: str, place: str) -> Any:
     language = language or language_of_code(value)
     if not isinstance(language, str):
         raise InputError(
-            f"{place}: field '{name}': cannot tell the language of this code; add the field "
-            "'language' to the row"
+            f"field '{name}': cannot tell the language of this code; add the field "
+            "'language' to the row",
+            place=place,
         )
     return {language: value}
 
@@ -245,7 +248,7 @@ def _without_answer(row: dict[str, Any], place: str) -> dict[str, Any]:
     try:
         messages = row.get("messages") or parse_chatml(row["text"])
     except (TypeError, ValueError) as error:
-        raise InputError(f"{place}: field 'text': {error}") from None
+        raise InputError(f"field 'text': {error}", place=place) from None
     if is_answered(messages):
         messages = messages[:-1]
     fields = {key: value for key, value in row.items() if key in Problem.model_fields}
@@ -255,7 +258,7 @@ def _without_answer(row: dict[str, Any], place: str) -> dict[str, Any]:
         # The prompt must mention the names that the tests call, which a model could not guess.
         return with_names_shown({**fields, "messages": messages})
     except ValueError as error:
-        raise InputError(f"{place}: field 'test_code': {error}{judge_advice(fields)}") from None
+        raise InputError(f"field 'test_code': {error}{judge_advice(fields)}", place=place) from None
 
 
 def as_name(value: Any) -> Any:

@@ -8,7 +8,6 @@ import re
 from collections.abc import Sequence
 
 from haloforge.schema import Message
-from haloforge.tasks import format_5
 
 PLACEHOLDER_REASON = "its question is only a placeholder, such as '-'"
 """The reason why such a row is left out."""
@@ -24,8 +23,6 @@ def has_placeholder_question(turns: Sequence[Message]) -> bool:
     placeholders. One later turn such as "..." is a real question."""
     questions = [turn["content"] for turn in turns if turn["role"] == "user"]
     questions = [question for question in questions if question.strip()]
-    # `format_5` is active while rows are read as release 0.5.0 read them, so that its runs can
-    # resume. That release kept rows with placeholders.
-    if not questions or format_5.is_active():
+    if not questions:
         return False
     return questions[0].strip() == "-" or all(map(_PLACEHOLDER.match, questions))

@@ -3,13 +3,9 @@
 `read_problems` returns the problems of one source, and `choose_problems` selects a run's problems
 as its settings say. A bundled set ships with haloforge. A problem has either a chat prompt or a
 `prefix`, which is plain text for a base model to continue.
-
-A run stores a digest of its problems, and resumes only if that digest is unchanged. Earlier
-releases read the same files slightly differently, so `earlier_readings` reproduces their results.
 """
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Collection, Iterable, Sequence
 from functools import lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple, Protocol, TypeVar
@@ -17,25 +13,27 @@ from typing import TYPE_CHECKING, NamedTuple, Protocol, TypeVar
 from haloforge.errors import InputError
 from haloforge.files.formats import format_of
 from haloforge.files.specs import read_text
-from haloforge.files.streams import read_objects
+from haloforge.files.streams import local_rows, read_objects
 from haloforge.files.versions import FileVersion
 from haloforge.languages import LANGUAGES
 from haloforge.schema import Problem, digest, digest_of
-from haloforge.store.run import stored_identity
+from haloforge.store.layout import INPUTS
+from haloforge.store.problems_table import PROBLEMS, readable_prompt_text, stored_problems
 from haloforge.store.storage import local_path
-from haloforge.tasks import format_5, format_6
-from haloforge.tasks.attachments import AMBIGUOUS_COLUMNS
 from haloforge.tasks.bundled import STARTER, bundled_rows
 from haloforge.tasks.forms.native import problem_in
 from haloforge.tasks.language_request import (
     DEFAULT_LANGUAGE,
-    as_format_3,
     with_answer_instructions,
     with_default_language,
+    with_question,
+    without_note,
+    without_signature_shown,
 )
-from haloforge.tasks.parsing import as_name, parse_native_problem, parse_problem
+from haloforge.tasks.parsing import as_name, parse_problem
 from haloforge.tasks.placeholders import PLACEHOLDER_REASON, has_placeholder_question
 from haloforge.tasks.reading_report import Notes, with_progress
+from haloforge.tasks.readings import Reading
 from haloforge.tasks.sql.formatting import formatted_problems
 from haloforge.tasks.sql.settings import DEFAULT_SQL_SETTINGS, SqlSettings
 from haloforge.tasks.task import Task
@@ -44,6 +42,8 @@ from haloforge.verify.sql.databases import DATABASE_FILES
 
 if TYPE_CHECKING:
     from transformers import PreTrainedTokenizerBase
+
+    from haloforge.config import Settings
 
 BUNDLED = (STARTER, "formulas")
 """The names of the problem sets that ship with haloforge. Each has a training, a validation and a
@@ -70,13 +70,12 @@ def untested_warning(untested: int, problems: int) -> str:
 _T = TypeVar("_T")
 
 
-# If today's rules refuse the file of a resumed run, the rules of release 0.5.0 are tried.
-@format_5.with_fallback
 def read_problems(
     source: str,
     language: str | None = None,
     limit: int | None = None,
     difficulty: Collection[str] = (),
+    runs: Sequence[Path] = (),
 ) -> list[Problem]:
     """Returns the problems in `source`.
 
@@ -86,33 +85,44 @@ def read_problems(
     returned once, and rows that are left out are reported.
 
     If `difficulty` is not empty, only problems of these difficulties are kept. `limit` selects at
-    most that many problems, independently of their order in the source. Raises an InputError that
-    names the file, the line and the field of a fault.
+    most that many problems, independently of their order in the source. `runs` are the folders of
+    resumed runs, which get the problems that they read. Raises an InputError that names the file,
+    the line and the field of a fault.
     """
     if language is not None and language not in LANGUAGES:
         raise InputError(f"unknown language '{language}'; known: {', '.join(LANGUAGES)}")
-    # `_read` is cached. It must read again if the source or a SQL problem's database has changed,
-    # or if a resumed run needs the reading rules of an earlier release.
-    version = FileVersion.of(Path(source)) if Path(source).is_file() else None
-    formats = format_5.is_active(), format_6.is_active()
-    all_problems = _read(source, language, version, DATABASE_FILES.revision(), formats)
+    if stored := Reading(source, language, runs).by_other_version():
+        all_problems = tuple(Problem.model_validate_json(row) for _, row in local_rows(stored))
+    else:
+        all_problems = _read_today(source, language)
     problems = _of_difficulty(list(all_problems), difficulty, source)
     # Pinning points each problem to a snapshot of its project or database, which cannot change
     # during a run.
     return pinned(fixed_subset(problems, limit, lambda problem: problem.problem_id))
 
 
+def store_problems(run: Path, source: str, settings: "Settings") -> None:
+    """Stores the problems in `source` with the run in the folder `run`."""
+    reading = Reading(source, settings.language, settings.resumes)
+    if not reading.by_other_version():
+        problems = _read_today(source, settings.language)
+        has_paths = any(each.project or each.database or each.environment for each in problems)
+        rows = (problem.model_dump_json(exclude_unset=True) for problem in problems)
+        reading.store(run, rows, has_paths)
+
+
+def _read_today(source: str, language: str | None) -> tuple[Problem, ...]:
+    version = FileVersion.of(Path(source)) if Path(source).is_file() else None
+    return _read(source, language, version, DATABASE_FILES.revision())
+
+
 # The result is cached because the checks before a run read the same sources as the run's stages.
 @lru_cache(maxsize=4)
 def _read(
-    source: str,
-    language: str | None,
-    version: FileVersion | None,
-    database_revision: int,
-    earlier_formats: tuple[bool, bool],
+    source: str, language: str | None, version: FileVersion | None, database_revision: int
 ) -> tuple[Problem, ...]:
-    """Reads all problems in `source`. The last three arguments only serve as parts of the cache's
-    key, so that a file is read again if it has changed, or is to be read by other rules."""
+    """Reads all problems in `source`. The last two arguments only serve as parts of the cache's
+    key, so that a file is read again if it or a database has changed."""
     name, _, split = source.partition("/")
     if name in BUNDLED and not Path(source).exists():
         bundled = bundled_problems(name, split or "train")
@@ -157,7 +167,7 @@ def _with_unique_id(problem: Problem, ids: dict[str, set[str | None]], place: st
     languages = ids.setdefault(name, set())
     if problem.language in languages:
         raise InputError(
-            f"{place}: two different prompts have problem_id '{name}'; give each row its own id"
+            f"two different prompts have problem_id '{name}'; give each row its own id", place=place
         )
     languages.add(problem.language)
     if len(languages) == 1:
@@ -167,49 +177,27 @@ def _with_unique_id(problem: Problem, ids: dict[str, set[str | None]], place: st
     return _with_unique_id(problem.model_copy(update=renamed), ids, place)
 
 
-@format_5.reading()
-def as_released(source: str, language: str | None) -> list[Problem]:
-    """Returns the problems in `source` as the first two releases read them. Those releases kept
-    only the first problem with each prompt, and did not add a request for the language that a row
-    names. Raises InputError for an invalid row."""
-    if not Path(source).is_file():
-        return read_problems(source, language)
-    by_prompt: dict[str, Problem] = {}
-    for place, row in read_objects(Path(source)):
-        # Drop columns such as `environment`, which data sets also use with unrelated meanings.
-        known = {name: value for name, value in row.items() if name not in AMBIGUOUS_COLUMNS}
-        problem = with_default_language(parse_native_problem(known, place), language)
-        by_prompt.setdefault(problem.prefix or str(problem.turns()), problem)
-    return list(by_prompt.values())
+def with_notes_as_stored(problems: list[Problem], run: Path) -> list[Problem]:
+    """Returns `problems` with the notes that the run in the folder `run` appended to their prompts,
+    such as a signature. Runs of earlier releases stored their prompts, but not whole problems."""
+    if not (run / PROBLEMS).is_file() or (run / INPUTS).is_dir():
+        return problems
+    prompts = {row["problem_id"]: row["prompt"] for row in stored_problems(run / PROBLEMS)}
 
+    def without_notes(problem: Problem) -> Problem:
+        bare = without_signature_shown(with_question(problem, without_note))
+        return with_question(bare, str.rstrip)
 
-def earlier_readings(source: str, language: str | None) -> Iterator[list[Problem]]:
-    """Yields the problems in `source` once for each way in which a stored run may have read them.
-    A reading that fails is skipped."""
-    with suppress(InputError):
-        yield as_released(source, language)
-    with suppress(InputError):
-        # Today's reading comes before that of release 0.5.0 (`format_5`). That one knows fewer
-        # columns, and would tell the user that they are ignored even if the run uses them.
-        yield read_problems(source, language)
-    with suppress(InputError):
-        with format_6.reading():
-            problems = read_problems(source, language)
-        yield problems
-    with suppress(InputError):
-        with format_5.reading():
-            problems = read_problems(source, language)
-        yield problems
-        # Runs stored in format version 3 had no notes on SQL or Mono in their prompts, and no
-        # special handling of Spider and BIRD.
-        yield [*map(as_format_3, problems)]
+    def restored(problem: Problem) -> Problem:
+        stored = prompts.get(problem.problem_id)
+        if problem.prefix or stored in (None, readable_prompt_text(problem)):
+            return problem
+        bare = without_notes(problem)
+        notes = str(stored).removeprefix(readable_prompt_text(bare))
+        earlier = with_question(bare, lambda question: question + notes)
+        return earlier if without_notes(earlier) == bare else problem
 
-
-def stored_problems_digest(*runs: Path | None) -> str | None:
-    """Returns the stored digest of the problems of the first run in `runs` that has started, or
-    None if none has started."""
-    digests = (stored_identity(run).get("problems") for run in runs if run)
-    return next(filter(None, digests), None)
+    return [*map(restored, problems)]
 
 
 def _of_difficulty(
@@ -253,8 +241,8 @@ def choose_problems(
     choice: Choice,
     language: str | None,
     problems: list[Problem] | None = None,
-    begun: str | None = None,
     sql: SqlSettings = DEFAULT_SQL_SETTINGS,
+    runs: Sequence[Path] = (),
 ) -> Chosen:
     """Selects the problems of a run from `problems`, or by default from the source
     `choice.prompts`.
@@ -262,18 +250,9 @@ def choose_problems(
     It keeps the chosen difficulties, drops the ids in the file `choice.exclude`, and takes at most
     `choice.limit` problems. Raises InputError if no problem is left, or if no excluded id belongs
     to a problem.
-
-    When a run is resumed, `begun` is the stored digest of its problems. If an earlier release
-    started the run, the problems are read as that release read them.
     """
-    if problems is None and begun is not None:
-        for reading in earlier_readings(choice.prompts, language):
-            with suppress(InputError):
-                earlier = choose_problems(choice, language, reading, sql=sql)
-                if prompts_digest(earlier.problems) == begun:
-                    return earlier
     if problems is None:
-        problems = read_problems(choice.prompts, language)
+        problems = read_problems(choice.prompts, language, runs=runs)
     problems = _of_difficulty(problems, choice.difficulty, choice.prompts)
     excluded = read_ids(local_path(choice.exclude)) if choice.exclude else set()
     if excluded and excluded.isdisjoint(problem.problem_id for problem in problems):
@@ -292,6 +271,11 @@ def choose_problems(
     return Chosen(formatted_problems(subset, sql), len(problems) - len(kept))
 
 
+def training_problems(settings: "Settings") -> Chosen:
+    """Returns the problems that the `raft` settings select."""
+    return choose_problems(settings.raft, settings.language, None, settings.sql, settings.resumes)
+
+
 def read_ids(path: Path) -> set[str]:
     """Returns the problem ids in a file, which has either one id per line or rows with the field
     `problem_id`."""
@@ -301,7 +285,7 @@ def read_ids(path: Path) -> set[str]:
     for place, row in read_objects(path):
         name = as_name(row.get("problem_id"))
         if not isinstance(name, str):
-            raise InputError(f"{place}: field 'problem_id' is missing")
+            raise InputError("field 'problem_id' is missing", place=place)
         ids.add(name)
     return ids
 

@@ -82,8 +82,9 @@ def scan(
     for place, row, sample in _read(path, problems, order=order, left_out=left_out):
         if sample["sample_id"] in seen:
             raise InputError(
-                f"{place}: field 'sample_id': '{sample['sample_id']}' repeats an earlier row's id; "
-                "give each row its own id"
+                f"field 'sample_id': '{sample['sample_id']}' repeats an earlier row's id; "
+                "give each row its own id",
+                place=place,
             )
         seen.add(sample["sample_id"])
         result.rows += 1
@@ -144,8 +145,9 @@ def _read(
         has_rows = True
         if problems is None and _is_prediction(original):
             raise InputError(
-                f"{place}: this row is a prediction in SWE-bench's format, which does not include "
-                "its task; give the file of tasks with --problems"
+                "this row is a prediction in SWE-bench's format, which does not include "
+                "its task; give the file of tasks with --problems",
+                place=place,
             )
         row = _with_native_names(original)
         yield place, row, _stored_sample(row, index, place, problems, pin)
@@ -196,20 +198,21 @@ def _stored_sample(
     project or database."""
     for name in ("completion", "code", "sample_id", "problem_id"):
         if not isinstance(row.get(name, ""), str):
-            raise InputError(f"{place}: field '{name}': expected text, found {row[name]!r:.40}")
+            raise InputError(f"field '{name}': expected text, found {row[name]!r:.40}", place=place)
     if encodable(row.get("sample_id", "")) != row.get("sample_id", ""):
-        raise InputError(f"{place}: field 'sample_id': {LONE_SURROGATE}")
+        raise InputError(f"field 'sample_id': {LONE_SURROGATE}", place=place)
     if row.get("end_reason") == EndReason.INFRA_ERROR:
         raise InputError(
-            f"{place}: this episode was cut short by an infrastructure error; repeat the command "
-            "that wrote this file to finish it"
+            "this episode was cut short by an infrastructure error; repeat the command "
+            "that wrote this file to finish it",
+            place=place,
         )
     # A row with an `end_reason` is a multi-turn episode. It is judged by its `code`, because its
     # `completion` is only the last reply.
     if row.get("end_reason") and "code" in row:
         row = {name: row[name] for name in row if name != "completion"}
     if ("completion" in row) == ("code" in row):
-        raise InputError(f"{place}: give exactly one of 'completion' and 'code'")
+        raise InputError("give exactly one of 'completion' and 'code'", place=place)
     problem_json = None
     problem_id = row.get("problem_id")
     if problems is None or problem_id is None:  # The row must carry its own problem.
@@ -221,8 +224,9 @@ def _stored_sample(
         problem_json = pin(parsed).model_dump_json(exclude_defaults=True)
     elif problem_id not in problems:
         raise InputError(
-            f"{place}: field 'problem_id': '{problem_id}' is not among the problems; give "
-            "--problems the file that the samples were made for"
+            f"field 'problem_id': '{problem_id}' is not among the problems; give "
+            "--problems the file that the samples were made for",
+            place=place,
         )
     texts = {name: encodable(row[name]) for name in ("completion", "code") if name in row}
     return {

@@ -1,53 +1,51 @@
 """Reads the data for supervised fine-tuning: conversations that end with the answer to train on."""
 
+import json
 from array import array
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
-from typing import Any, cast
+from typing import TYPE_CHECKING, cast
 
 from haloforge.errors import InputError
 from haloforge.files.jsonl import View
 from haloforge.files.stored import rows_in
 from haloforge.files.versions import FileVersion
 from haloforge.schema import Message, asked_turns, digest
+from haloforge.store.run import identity_of
 from haloforge.store.storage import local_path
-from haloforge.tasks import format_5, format_6
-from haloforge.tasks.conversations import turns_column, without_beside
 from haloforge.tasks.demonstrations import (
-    conversation,
     reference_conversations,
 )
-from haloforge.tasks.format_4 import conversation_of_format_4
 from haloforge.tasks.forms.adapter import LeftOut
 from haloforge.tasks.forms.native import conversation_in
 from haloforge.tasks.hermes import as_tags
 from haloforge.tasks.keys import question_digest, task_digest
-from haloforge.tasks.language_request import DEFAULT_LANGUAGE, without_note
+from haloforge.tasks.language_request import DEFAULT_LANGUAGE
 from haloforge.tasks.placeholders import PLACEHOLDER_REASON, has_placeholder_question
 from haloforge.tasks.problems import BUNDLED, fixed_subset, read_problems
 from haloforge.tasks.reading_report import Notes, with_progress
+from haloforge.tasks.readings import Reading
 from haloforge.tasks.sql.formatting import formatted_conversation, names_database
 from haloforge.tasks.sql.settings import DEFAULT_SQL_SETTINGS, SqlSettings
-from haloforge.tasks.tools import TOOLS, TRAJECTORY, asked_part, uses_tools, without
+from haloforge.tasks.tools import asked_part
 from haloforge.verify.sql.databases import DATABASE_FILES
+
+if TYPE_CHECKING:
+    from haloforge.config import Settings
 
 _CACHED_ROWS = 2**14
 
 
-@format_5.with_fallback
 def read_sft(
     source: str | None,
     language: str | None = None,
     system: str | None = None,
     difficulty: Collection[str] = (),
     limit: int | None = None,
-    beside: bool = True,
-    keep_empty: bool = False,
-    format_3: bool = False,
     sql: SqlSettings = DEFAULT_SQL_SETTINGS,
-    format_4: bool = False,
+    runs: Sequence[Path] = (),
 ) -> Sequence[list[Message]]:
     """Returns the conversations in `source`, each of which ends with an assistant's turn.
 
@@ -58,19 +56,8 @@ def read_sft(
 
     As in sampling, a conversation without a system prompt gets `system`. `difficulty` selects
     problems of a bundled set, and `limit` selects a fixed subset of the conversations. `sql` says
-    how a prompt shows the database of a text-to-SQL row.
-
-    Four arguments reproduce how earlier releases read a file, so that their runs can resume with
-    the same data. A "stored format" is a version of a run's files on disk.
-
-    - `beside=False` ignores system prompts and reasoning in separate fields, as the first release
-      did.
-    - `keep_empty` keeps rows with an empty turn, as the first two releases did.
-    - `format_3` (stored format 3) leaves out conversations with tool calls. It also omits the notes
-      that are appended to questions, on how to write SQL and on the limits of Mono's C# compiler.
-    - `format_4` (stored format 4) converts tool calls with the older rules of that format.
-
-    Each of them implies `format_5.reading()`, which reads a file as release 0.5.0 did.
+    how a prompt shows the database of a text-to-SQL row. `runs` are the folders of resumed runs,
+    which get the conversations that they read.
     """
     if source is None:
         return []
@@ -81,67 +68,55 @@ def read_sft(
         subset = fixed_subset(solved, limit, lambda problem: problem.problem_id)
         # Here and below, `asked_turns` adds the system prompt to a conversation that has none.
         return [asked_turns(row, None, system) for row in reference_conversations(subset, language)]
-    is_older_format = format_4 or format_3 or keep_empty or not beside
-    rows = _conversations(
-        source,
-        FileVersion.of(local_path(source)),
-        database_revision=DATABASE_FILES.revision(),
-        language=language,
-        beside=beside,
-        keep_empty=keep_empty,
-        format_3=format_3,
-        format_4=format_4 or format_3,
-        is_format_5=is_older_format or format_5.is_active(),
-        is_format_6=is_older_format or format_6.is_active(),
-        sql=sql,
-    )
+    if stored := _reading(source, language, sql, runs).by_other_version():
+        lines = rows_in(stored)
+        rows: Sequence[list[Message]] = View(lines, lambda index: lines[index]["messages"])
+    else:
+        rows = _conversations(source, language, sql)
     if limit is not None:
         return [asked_turns(row, None, system) for row in fixed_subset(rows, limit, str)]
     return View(rows, lambda index: asked_turns(rows[index], None, system))
 
 
+def store_conversations(run: Path, source: str, settings: "Settings") -> None:
+    """Stores the conversations in the file `source` with the run in the folder `run`."""
+    reading = _reading(source, settings.language, settings.sql, settings.resumes)
+    if Path(source).is_file() and not reading.by_other_version():
+        rows = _conversations(source, settings.language, settings.sql)
+        reading.store(run, (json.dumps({"messages": turns}) for turns in rows))
+
+
+def _reading(source: str, language: str | None, sql: SqlSettings, runs: Sequence[Path]) -> Reading:
+    return Reading(source, ("sft", language, identity_of(sql)), runs)
+
+
+def _conversations(source: str, language: str | None, sql: SqlSettings) -> Sequence[list[Message]]:
+    version = FileVersion.of(local_path(source))
+    return _read(source, language, sql, version, DATABASE_FILES.revision())
+
+
 # The result is cached because the checks before a run read the same two files as the run's SFT
 # stage.
 @lru_cache(maxsize=2)
-def _conversations(
-    source: str,
-    file: FileVersion,
-    *,
-    database_revision: int,
-    language: str | None,
-    beside: bool,
-    keep_empty: bool,
-    format_3: bool,
-    format_4: bool,
-    is_format_5: bool,
-    is_format_6: bool,
-    sql: SqlSettings,
+def _read(
+    source: str, language: str | None, sql: SqlSettings, file: FileVersion, database_revision: int
 ) -> Sequence[list[Message]]:
     """Checks every row of the file, and returns a lazy view of the usable conversations.
-    `database_revision` only serves as a part of the cache's key. `read_sft` describes the other
-    arguments."""
+    `database_revision` only serves as a part of the cache's key."""
     file_rows = rows_in(file.path)
     notes = Notes(source)
     usable_indices = array("q")
 
-    # Rows are read lazily, so the rules for reading them are selected anew for each row.
-    @format_5.reading(is_format_5)
-    @format_6.reading(is_format_6)
     def read(index: int) -> list[Message] | LeftOut:
         """Returns the conversation in one row, or the reason why the row is left out."""
         row = file_rows[index]
         place = file_rows.place(index)
-        if keep_empty or not beside:
-            return _as_in_first_releases(row if beside else without_beside(row), place)
         turns = conversation_in(row, place, language, notes.ignored)
-        if format_4 and not row.get("reference") and (column := turns_column(row)):
-            turns = conversation_of_format_4(row, column, place)
         if isinstance(turns, LeftOut):
             return turns
         if has_placeholder_question(turns):
             return LeftOut(PLACEHOLDER_REASON)
-        turns = formatted_conversation(turns, row, place, sql)
-        return _as_in_format_3(turns) if format_3 else turns
+        return formatted_conversation(turns, row, place, sql)
 
     # Rows with a database are slow to convert, and a run reads each row several times.
     if len(file_rows) and names_database(file_rows[0]):
@@ -154,21 +129,6 @@ def _conversations(
             usable_indices.append(index)
     notes.tell(len(usable_indices))
     return View(usable_indices, lambda index: cast(list[Message], read(usable_indices[index])))
-
-
-def _as_in_first_releases(row: dict[str, Any], place: str) -> list[Message]:
-    """Returns a row's conversation as the first two releases read it. They ignored the fields that
-    list tools and mark agent trajectories."""
-    return without(conversation(row, place), TOOLS, TRAJECTORY)
-
-
-def _as_in_format_3(turns: list[Message]) -> list[Message] | LeftOut:
-    """Returns a conversation as stored format 3 had it: without tools, and without the notes that
-    are appended to questions."""
-    if uses_tools(turns):
-        return LeftOut("it has tool calls or tool results")
-    turns = without(turns, TOOLS, TRAJECTORY)
-    return [{**turn, "content": without_note(turn["content"])} for turn in turns]
 
 
 def to_chatml(messages: Iterable[Message]) -> str:

@@ -5,23 +5,17 @@ For example, a prompt may say "reverse a list" while its hidden tests call `rev_
 function `with_names_shown` then appends a few of the tests' asserts, or a sentence that says what
 to define. It does not ask for a name that the problem's `prelude` provides, or for a type such as
 `List`, which the tests get by an import instead.
-
-`format_5.is_active()` is true while a run of release 0.5.0 is being resumed. Such a run needs its
-prompts unchanged, so the rules that are newer than that release are then skipped.
 """
 
 import ast
 import re
 import typing
-from collections.abc import Callable
-from contextlib import suppress
-from functools import lru_cache, partial
+from functools import lru_cache
 from importlib import import_module
 from typing import Any
 
 from haloforge.languages.python_parser import describe_parse_error, parse_module
 from haloforge.schema import UNPARSED
-from haloforge.tasks import format_5
 from haloforge.tasks.name_usage import Usage, passes_only_none
 from haloforge.verify.extraction.extract import names_called
 from haloforge.verify.extraction.statements import names_of
@@ -158,7 +152,7 @@ def names_to_define(
     """Returns the names that the tests take from a solution, except those that the `prelude`, the
     code before every solution, provides. Raises ValueError if the tests do not parse."""
     names = names_called(test_code, entry_point, judge)
-    if not isinstance(prelude, str) or format_5.is_active():
+    if not isinstance(prelude, str):
         return [*names]
     entry_name = (entry_point or "").partition("().")[0]
     defined = names_of(prelude, "python") - {entry_name}
@@ -193,7 +187,7 @@ def _unimported_types(test_code: str, names: list[str]) -> list[str]:
     """Returns those of `names` that are types of the module `typing`, such as `List`, which the
     tests use without importing them."""
     candidates = [name for name in names if name in typing.__all__ and name[0].isupper()]
-    if not candidates or format_5.is_active():
+    if not candidates:
         return []
     usage = Usage(test_code)
     undefined = names_called(test_code, None)
@@ -215,33 +209,15 @@ def _text_showing(test_code: str, names: list[str], class_name: str, method: str
     """Returns a text that mentions all `names`: either tests that call them, or a list of what to
     define. If `method` is not empty, it is a method of `class_name`."""
     asserts = asserts_of(test_code)
-    describe: Callable[[str], str] = Usage(test_code).describe
-    if format_5.is_active():
-        describe = partial(_described_in_format_5, test_code)
-    else:
-        # An assert such as `depth(None) == 0` does not show what the arguments are, so it is last.
-        asserts.sort(key=passes_only_none)
+    # An assert such as `depth(None) == 0` does not show what the arguments are, so it is last.
+    asserts.sort(key=passes_only_none)
     tests = "\n".join(shown_asserts(asserts, names))
     if tests and not hidden_names(tests, names):
         return f"Your code should pass these tests:\n\n{tests}"
-    descriptions = {name: describe(name) for name in names}
+    usage = Usage(test_code)
+    descriptions = {name: usage.describe(name) for name in names}
     if method:
         descriptions[class_name] = f"class `{class_name}` with the method `{method}`"
     # The method is listed as part of its class, and each name is listed once.
     to_define = dict.fromkeys(class_name if name == method else name for name in names)
     return f"Your code must define {', '.join(descriptions[name] for name in to_define)}."
-
-
-def _described_in_format_5(test_code: str, name: str) -> str:
-    """Describes `name` as release 0.5.0 did: with the argument types of the first call in the tests
-    whose arguments are all literals, if there is such a call."""
-    for node in ast.walk(parse_module(test_code)):
-        if (
-            isinstance(node, ast.Call)
-            and getattr(node.func, "id", "") == name
-            and not node.keywords
-        ):
-            with suppress(*UNPARSED, TypeError):
-                types = (type(ast.literal_eval(each)).__name__ for each in node.args)
-                return f"`{name}({', '.join(types)})`"
-    return f"`{name}`"

@@ -76,7 +76,7 @@ def read_turns(value: Any, place: str, column: str = "messages") -> list[Message
     """
     raw = unpacked(value)
     if not isinstance(raw, list) or not raw:
-        raise InputError(f"{place}: field '{column}': expected a list of turns")
+        raise InputError(f"field '{column}': expected a list of turns", place=place)
     is_padded = any(map(_is_padded, raw))
     turns: list[Message] = []
     for number, raw_turn in enumerate(raw, 1):
@@ -96,7 +96,7 @@ def read_turns(value: Any, place: str, column: str = "messages") -> list[Message
                     turns.append(turn)
         except ValueError as error:
             why = f"{error} (in turn {number})"
-            raise InputError(f"{place}: field '{column}': {why}") from None
+            raise InputError(f"field '{column}': {why}", place=place) from None
     return turns
 
 

@@ -8,7 +8,6 @@ from haloforge.languages.calls.harness import Harness
 from haloforge.languages.calls.signature import Signature, parse_signature
 from haloforge.languages.calls.starters import starter_fault
 from haloforge.schema import Problem
-from haloforge.tasks import format_6
 from haloforge.verify.judges.given_code import given_by
 
 # Matches the end of a result type that cannot be a word of prose, as in `long now()`.
@@ -16,10 +15,9 @@ _RESULT_TYPE = re.compile(r"(?:\b(?:int|long|float|double|bool|boolean|[Ss]tring
 
 
 def calls_fault(problem: Problem) -> str:
-    """Returns why no answer could pass the problem's calls, or an empty string. A resumed run keeps
-    the problems with which it began."""
+    """Returns why no answer could pass the problem's calls, or an empty string."""
     language = problem.language or ""
-    if not problem.signature or language not in HARNESSES or format_6.is_active():
+    if not problem.signature or language not in HARNESSES:
         return ""
     harness = HARNESSES[language]
     signature = parse_signature(problem.signature)
@@ -39,8 +37,6 @@ def signature_to_show(problem: Problem) -> str:
         return ""
     harness = HARNESSES[language]
     signature = parse_signature(problem.signature)
-    if format_6.is_active():
-        return _shown_in_format_6(problem, harness, signature)
     given = given_by(problem, language)
     is_started = harness.declaration_in(harness.language.masked(given.start), signature)
     if is_started or _declares(given.prompt, harness, signature):
@@ -64,16 +60,3 @@ def _declares(prompt: str, harness: Harness, signature: Signature) -> bool:
         return bool(head.parameters or _RESULT_TYPE.search(head.before))
     # Prose such as "a function add(a, b)" has no types.
     return language.fence != "typescript" or ":" in "".join((*head.parameters, head.after[:1]))
-
-
-def _shown_in_format_6(problem: Problem, harness: Harness, signature: Signature) -> str:
-    """Runs of that format showed the conventional name and floats of 32 bits, and took any code in
-    the language for the signature."""
-    language = harness.language.fence
-    has_block = any(f"```{language}\n" in turn["content"] for turn in problem.turns())
-    if has_block or problem.answer_start or problem.starter_code.get(language):
-        return ""
-    start = harness.starter_code(signature)
-    if not harness.types_first:
-        return start
-    return re.sub(r"\bDouble\b", "Float", re.sub(r"\bdouble\b", "float", start))

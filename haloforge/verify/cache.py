@@ -22,6 +22,7 @@ from pathlib import Path
 from typing import Any
 
 from haloforge.schema import Outcome
+from haloforge.system.digests import source_digest
 from haloforge.verify.judges import Judgement
 
 # The cache keeps this many judgements, which take at most 1 GB, even with the longest diagnostics.
@@ -57,12 +58,7 @@ def content_key(*parts: Any) -> str:
 def _judge_digest() -> str:
     """Returns a digest of the source code that judging depends on. Changing that code thus
     invalidates the cache."""
-    package = Path(__file__).parents[1]
-    files = [*sorted(package.glob("languages/*.*")), *sorted(package.glob("verify/**/*.py"))]
-    files += sorted(package.glob("languages/calls/*.py"))
-    files += sorted(package.glob("verify/**/*.c"))
-    files += sorted(package.glob("sandbox/*.py"))
-    return hashlib.sha256(b"\0".join(file.read_bytes() for file in files)).hexdigest()
+    return source_digest("languages", "sandbox", "verify")
 
 
 class JudgementCache:

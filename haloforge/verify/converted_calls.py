@@ -22,14 +22,14 @@ COMPARE_NUMBERS = """\
 """
 """The lines of the test code that compare two numbers. The bound of 1e300 keeps out infinities,
 NaN, and integers that are too large for a float."""
-COMPARE_NUMBERS_IN_FORMAT_5 = """\
+_COMPARE_NUMBERS_IN_FORMAT_5 = """\
     numbers = isinstance(found, (int, float)) and type(wanted) in (int, float)
     if numbers and (isinstance(found, float) or type(wanted) is float) and abs(wanted) < 1e300:
         scale = max(1, abs(wanted)) if type(wanted) is float else 1
         return abs(found) < 1e300 and abs(found - wanted) <= 1e-6 * scale
 """
-"""The same lines as release 0.5.0 wrote them. They round a large expected integer to a float, so a
-wrong result can pass."""
+"""The same lines in the files that release 0.5.0 prepared. They round a large expected integer to a
+float, so a wrong result can pass."""
 
 
 def has_generated_tests(problem: Problem) -> bool:
@@ -47,7 +47,7 @@ def adjusted_for(problem: Problem, code: str) -> Problem:
         return problem.model_copy(update={"prelude": prelude or None})
     if not (problem.entry_point and has_generated_tests(problem)):
         return problem
-    test_code = (problem.test_code or "").replace(COMPARE_NUMBERS_IN_FORMAT_5, COMPARE_NUMBERS)
+    test_code = (problem.test_code or "").replace(_COMPARE_NUMBERS_IN_FORMAT_5, COMPARE_NUMBERS)
     entry_point = matching_entry_point(problem.entry_point, code)
     return problem.model_copy(update={"test_code": test_code, "entry_point": entry_point})
 

@@ -10,7 +10,6 @@ import threading
 from collections.abc import Callable
 from dataclasses import replace
 
-from haloforge.errors import AT_FAULT, unrunnable
 from haloforge.schema import Outcome, Problem
 from haloforge.verify.judges import Judgement
 
@@ -37,7 +36,9 @@ class Faults:
         with self._locks.setdefault(key, threading.Lock()):
             if key not in self._faults:
                 result = control()
-                error = Judgement(result.outcome, diagnostics=result.diagnostics)
+                error = Judgement(
+                    result.outcome, diagnostics=result.diagnostics, cause=result.cause
+                )
                 if result.outcome is Outcome.INFRA_ERROR:
                     return error
                 self._faults[key] = error if result.outcome is Outcome.PROBLEM_ERROR else None
@@ -49,9 +50,12 @@ class Faults:
 def as_failure(suspicion: Judgement) -> Judgement:
     """Returns the judgement of a program that got `problem_error` for a problem that is sound."""
     outcome = Outcome.RUNTIME_ERROR if suspicion.compiled else Outcome.COMPILE_ERROR
-    reason = suspicion.diagnostics.removeprefix(unrunnable("")).removeprefix(AT_FAULT)
+    reason = suspicion.failure_if_sound or suspicion.diagnostics
     return replace(
-        suspicion, outcome=Outcome.WRONG_ANSWER if suspicion.ran else outcome, diagnostics=reason
+        suspicion,
+        outcome=Outcome.WRONG_ANSWER if suspicion.ran else outcome,
+        diagnostics=reason,
+        cause=None,
     )
 
 

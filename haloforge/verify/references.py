@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from haloforge.schema import Problem, Verdict
-from haloforge.verify.project.judge import SKIPPED_TESTS_NOTE
+from haloforge.schema.sample import VerdictCause
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.toolchains import AUTO
 from haloforge.verify.verifier import Verifier
@@ -50,14 +50,15 @@ def check_references(
     ]
 
 
-def skip_warning(diagnostics: Mapping[str, str]) -> str | None:
+def skip_warning(verdicts: Mapping[str, Verdict]) -> str | None:
     """Returns a warning if some references passed while tests were skipped, or else None.
-    `diagnostics` maps problem ids to the diagnostics of their references."""
-    skipping = [name for name, text in diagnostics.items() if text.startswith(SKIPPED_TESTS_NOTE)]
+    `verdicts` has the verdict of each problem's reference."""
+    skipping = [name for name in verdicts if verdicts[name].cause is VerdictCause.SKIPPED_TESTS]
     if not skipping:
         return None
     more = f" and {len(skipping) - 1} more of the checked problems" if len(skipping) > 1 else ""
+    note = verdicts[skipping[0]].diagnostics
     return (
-        f"warning: problem {skipping[0]}{more}: {diagnostics[skipping[0]]}, and they cannot all be "
-        "turned on for its reference, so wrong completions may pass"
+        f"warning: problem {skipping[0]}{more}: {note}, and they cannot all be turned on for "
+        "its reference, so wrong completions may pass"
     )

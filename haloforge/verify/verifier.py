@@ -19,10 +19,17 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from haloforge.errors import InfraError, InputError, ProblemFaultError, ResourceError
+from haloforge.errors import (
+    InfraError,
+    InputError,
+    MissingToolError,
+    ProblemFaultError,
+    ResourceError,
+)
 from haloforge.languages.rust import RUST
 from haloforge.sandbox.base import BUBBLEWRAP, UNSAFE
 from haloforge.schema import Outcome, Problem, Verdict
+from haloforge.schema.sample import VerdictCause
 from haloforge.store.cache import cache_folder
 from haloforge.verify import rewards, toolchains
 from haloforge.verify.answers import program_of, traits_of
@@ -205,8 +212,8 @@ class Verifier:
 
         The sample may also have the key `code`, a program that needs no extraction, and the key
         `problem`, a `Problem` or its JSON. If judging itself fails, it is retried once. After that
-        the outcome is `infra_error`. It is `problem_error` if the problem is at fault, which no sample
-        can cause (`faults.py`). Raises InputError for an unknown problem.
+        the outcome is `infra_error`. It is `problem_error` if the problem is at fault, which no
+        sample can cause (`faults.py`). Raises InputError for an unknown problem.
         """
         problem = self.problem_of(sample)
         verifier = self.settings.verifier
@@ -335,6 +342,8 @@ class Verifier:
             "reward": reward if judgement.reward is None else judgement.reward,
             "custom_reward": judgement.reward is not None,
             "diagnostics": _clip(judgement.diagnostics),
+            "failed_test": judgement.failed_test and _clip(judgement.failed_test),
+            "test_result": judgement.test_result and _clip(judgement.test_result),
             "toolchain": toolchain,
             "sandbox_tier": self.sandbox.tier,
         }
@@ -384,6 +393,7 @@ class Verifier:
                 judgement,
                 diagnostics=_clip(judgement.diagnostics),
                 failed_test=judgement.failed_test and _clip(judgement.failed_test),
+                test_result=judgement.test_result and _clip(judgement.test_result),
             )
             has_run = judgement.outcome not in _COMPILER_OUTCOMES
             is_luck = has_run and uses_chance(program.code)
@@ -415,10 +425,12 @@ def _with_retries(judge: Callable[[], tuple[str, Judgement]]) -> tuple[str, Judg
             return judge()
         except ProblemFaultError as error:
             # Tests and checkers that break on only some programs do so after the compilation.
-            failed = Judgement(Outcome.PROBLEM_ERROR, compiled=True, diagnostics=str(error))
+            failed = Judgement(Outcome.PROBLEM_ERROR, compiled=True).blaming(error)
         # A ResourceError means that the compiler for the program's language is missing.
         except (InfraError, ResourceError, OSError) as error:
-            failed = Judgement(Outcome.INFRA_ERROR, diagnostics=str(error))
+            is_missing = isinstance(error, ResourceError | MissingToolError)
+            cause = VerdictCause.MISSING_TOOL if is_missing else None
+            failed = Judgement(Outcome.INFRA_ERROR, diagnostics=str(error), cause=cause)
     return "", failed
 
 

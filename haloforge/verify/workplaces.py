@@ -10,6 +10,8 @@ import threading
 from dataclasses import dataclass, replace
 from weakref import WeakSet
 
+from cachetools import LRUCache
+
 from haloforge.errors import ResourceError
 from haloforge.languages.language import Language
 from haloforge.sandbox.places import Places
@@ -50,8 +52,7 @@ class Workplaces:
     """Keeps a sandbox spawner for each set of folders that programs may see. It is thread-safe."""
 
     def __init__(self) -> None:
-        # The spawners that are kept for reuse, from the least to the most recently used.
-        self._spawners: dict[tuple[Sandbox, Places], Sandbox] = {}
+        self._spawners = LRUCache[tuple[Sandbox, Places], Sandbox](_MAX_IDLE)
         # All spawners that still exist, including evicted ones that are still in use.
         self._alive: WeakSet[Sandbox] = WeakSet()
         self._lock = threading.Lock()
@@ -103,11 +104,9 @@ class Workplaces:
         if places == sandbox.places:
             return Workplace(sandbox, settings)
         with self._lock:
-            spawner = self._spawners.pop((sandbox, places), None) or sandbox.with_places(places)
-            self._spawners[sandbox, places] = spawner
+            spawner = self._spawners.get((sandbox, places)) or sandbox.with_places(places)
+            self._spawners[sandbox, places] = spawner  # An evicted one ends once it is unused.
             self._alive.add(spawner)
-            if len(self._spawners) > _MAX_IDLE:  # The evicted spawner ends once no problem uses it.
-                del self._spawners[next(iter(self._spawners))]
         return Workplace(spawner, settings, environment)
 
     def close(self) -> None:

@@ -6,6 +6,7 @@ The sample browser shows these explanations. `whole` is a stored sample with its
 
 import ast
 import re
+from contextlib import suppress
 from typing import NamedTuple
 
 import pyarrow as pa
@@ -17,10 +18,6 @@ from haloforge.store.judged import FAULTLESS_OUTCOMES
 from haloforge.view.prompts import Problems
 from haloforge.view.rows import FullSample
 
-# Matches diagnostics such as `test 3: printed '42'`, and captures the test's number and the reason.
-_FAILURE = re.compile(r"test ([1-9]\d{0,8}): (.*)")
-# Matches a reason such as `printed '42'...`. The dots mean that the output was truncated.
-_PRINTED = re.compile(r"printed (['\"].*['\"])(\.\.\.)?")
 _REWARD_TOO_LOW = "its reward is below raft.reward_threshold"
 
 
@@ -37,23 +34,27 @@ class FailedTest(NamedTuple):
 def failed_test(problems: Problems, whole: FullSample) -> FailedTest | None:
     """Returns the stdin/stdout test that the sample failed, or None if no such test is
     available."""
-    failure = _FAILURE.match(whole.verdict["diagnostics"])
-    if failure is None or not whole.verdict["compiled"]:
+    verdict = whole.verdict
+    number, result = verdict["failed_test"], verdict["test_result"]
+    if result is None and verdict["compiled"]:
+        number, result = _failure_before_format_7(verdict["diagnostics"])
+    if result is None or not re.fullmatch(r"[1-9]\d{0,8}", number or ""):
         return None
-    test = problems.test(whole.source, whole.sample["problem_id"], int(failure[1]))
-    if test is None:
-        return None
-    return FailedTest(int(failure[1]), test.stdin, test.stdout, _actual_output(failure[2]))
+    test = problems.test(whole.source, whole.sample["problem_id"], int(number))
+    return FailedTest(int(number), test.stdin, test.stdout, result) if test else None
 
 
-def _actual_output(reason: str) -> str:
-    """Returns the program's output if `reason` quotes it, or else the reason in parentheses."""
-    if printed := _PRINTED.fullmatch(reason):
-        try:
-            return str(ast.literal_eval(parse_expression(printed[1]))) + (printed[2] or "")
-        except UNPARSED:
-            pass
-    return f"({reason})"
+def _failure_before_format_7(diagnostics: str) -> tuple[str, str | None]:
+    """Returns the test's number and result, which older verdicts have only in their diagnostics,
+    such as `test 3: printed '42'...`."""
+    failure = re.match(r"test (\d+): (.*)", diagnostics)
+    if failure is None:
+        return "", None
+    if printed := re.fullmatch(r"printed (['\"].*['\"])(\.\.\.)?", failure[2]):
+        with suppress(*UNPARSED):
+            output = ast.literal_eval(parse_expression(printed[1]))
+            return failure[1], f"{output}{printed[2] or ''}"
+    return failure[1], f"({failure[2]})"
 
 
 def why_not_trained(whole: FullSample) -> str | None:

@@ -6,12 +6,15 @@ by code, and `known` returns a string's code or -1. Long texts stay on disk.
 """
 
 import math
+from collections.abc import Callable
 from dataclasses import dataclass
+from threading import Lock
 from typing import NamedTuple
 
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
+from cachetools import LRUCache, cached
 
 from haloforge.errors import InputError
 from haloforge.schema import Outcome
@@ -91,22 +94,9 @@ def cycles_of(table: Table) -> list[int]:
     return sorted({source.cycle for source in table.sources if source.cycle is not None})
 
 
-class Finder:
-    """Applies filters and caches the latest results, because users page through the same result."""
-
-    def __init__(self, keep: int = 4) -> None:
-        self._keep = keep
-        self._found: dict[tuple[int, Filter], Found] = {}
-
-    def find(self, table: Table, wanted: Filter) -> Found:
-        """Returns the rows of `table` that match the filter, from the cache if possible."""
-        # The table's `number` is its version, which increases whenever the samples change.
-        key = (table.number, wanted)
-        found = self._found.pop(key, None) or find(table, wanted)
-        self._found[key] = found  # Reinserting the result makes it the cache's newest entry.
-        while len(self._found) > self._keep:
-            self._found.pop(next(iter(self._found)), None)
-        return found
+def cached_finder() -> Callable[[Table, Filter], Found]:
+    """Returns `find` with a cache of the latest results, through which users page."""
+    return cached(LRUCache(4), lambda table, wanted: (table.number, wanted), Lock())(find)
 
 
 def find(table: Table, wanted: Filter) -> Found:

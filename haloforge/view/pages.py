@@ -29,7 +29,7 @@ from haloforge.view.code import Shown, as_html_lines, excerpt, problem_and_code
 from haloforge.view.columns import Array
 from haloforge.view.episodes import episode_turns
 from haloforge.view.explain import failed_test, why_not_trained
-from haloforge.view.filters import Filter, Finder, cycles_of, kinds_of
+from haloforge.view.filters import Filter, cached_finder, cycles_of, kinds_of
 from haloforge.view.index import Index, SampleKey, Table
 from haloforge.view.lineage import lineage
 from haloforge.view.prompts import Problems, StoredProblem
@@ -64,7 +64,7 @@ class Pages:
     def __init__(self, run: Path) -> None:
         self._run = run
         self._index = Index(run)
-        self._finder = Finder()
+        self._find = cached_finder()
         self._problems = Problems(run)
         self._templates = jinja2.Environment(
             loader=jinja2.PackageLoader("haloforge.view", "page"),
@@ -182,7 +182,7 @@ class Pages:
         return self._templates.get_template(f"{name}.html.j2").render(faults=faults, **values)
 
     def _render_list(self, table: Table, wanted: Filter, page: int) -> str:
-        matches = self._finder.find(table, wanted)
+        matches = self._find(table, wanted)
         pages = max(1, math.ceil(len(matches.rows) / PAGE_ROWS))
         first = (min(page, pages) - 1) * PAGE_ROWS
         rows = matches.rows[first : first + PAGE_ROWS].tolist()
@@ -220,7 +220,7 @@ class Pages:
         prompt = turns.pop("Prompt", None) or self._problems.prompt(full.source, full.sample)
         # The page compares the problem's samples across sources, with one column for each source.
         columns, left_out = columns_of(table, key.problem, full.source)
-        rows = self._finder.find(table, wanted).rows
+        rows = self._find(table, wanted).rows
         position, previous_key, next_key = _place_in_list(table, rows, full.row)
         return self._page(
             "sample",

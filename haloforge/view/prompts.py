@@ -11,9 +11,8 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any, NamedTuple
 
-import yaml
-
 from haloforge.errors import HaloforgeError, InfraError
+from haloforge.files.streams import read_objects
 from haloforge.schema import Problem, Test
 from haloforge.store.layout import CONFIG
 from haloforge.store.problems_table import (
@@ -26,6 +25,7 @@ from haloforge.store.problems_table import (
     stored_test,
 )
 from haloforge.store.repairs import REPAIRS, repair_turns_text
+from haloforge.store.run import stored_settings
 from haloforge.view.sources import Source
 
 _CACHED_FILES = 32
@@ -108,7 +108,7 @@ class Problems:
     def verifier(self, source: Source) -> str:
         """Returns the name of the verifier that judged `source`, according to its settings."""
         settings = next(self._settings(source), {})
-        return str(_section(settings, "verify").get("verifier", "auto"))
+        return str(settings.get("verify.verifier", "auto"))
 
     def _folders(self, source: Source) -> list[Path]:
         """Returns the folder of `source` and its parents, up to the run's folder."""
@@ -135,7 +135,7 @@ class Problems:
         nearest settings that name any problems. Returns None if there are no such settings."""
         section = "raft" if source.is_cycle else "benchmark"
         for settings in self._settings(source):
-            prompts = _section(settings, section).get("prompts")
+            prompts = settings.get(f"{section}.prompts")
             language = settings.get("language")
             if isinstance(prompts, str):
                 return prompts, language if isinstance(language, str) else None
@@ -150,19 +150,10 @@ class Problems:
                     yield settings
 
 
-def _section(settings: Mapping[str, Any], name: str) -> dict[str, Any]:
-    section = settings.get(name)
-    return section if isinstance(section, dict) else {}
-
-
 # The file's modification time, `changed`, is in the cache key so that a changed file is read again.
 @lru_cache(_CACHED_FILES)
 def _read_settings(path: Path, changed: int) -> dict[str, Any]:
-    """Returns the settings in a YAML file, or an empty dict if it has no valid settings."""
-    with suppress(ValueError, yaml.YAMLError):
-        settings = yaml.safe_load(path.read_text("utf-8"))
-        return settings if isinstance(settings, dict) else {}
-    return {}
+    return stored_settings(path.parent)
 
 
 @lru_cache(_CACHED_FILES)
@@ -188,11 +179,20 @@ def _read_prompts(prompts: str, language: str | None) -> dict[str, StoredProblem
 @lru_cache(2)
 def _read_with_tests(prompts: str, language: str | None) -> list[Problem]:
     """Returns the complete problems in the source `prompts`, or nothing if it is unreadable."""
-    from haloforge.tasks.problems import as_released
+    from haloforge.tasks.attachments import AMBIGUOUS_COLUMNS
+    from haloforge.tasks.language_request import with_default_language
+    from haloforge.tasks.parsing import parse_native_problem
+    from haloforge.tasks.problems import read_problems
 
     with suppress(HaloforgeError, OSError):
-        # The problems are read as the early releases read them, so that they match those runs.
-        return as_released(prompts, language)
+        if not Path(prompts).is_file():
+            return read_problems(prompts, language)
+        # The releases that did not store their prompts added nothing to them.
+        problems = []
+        for place, row in read_objects(Path(prompts)):
+            known = {name: value for name, value in row.items() if name not in AMBIGUOUS_COLUMNS}
+            problems.append(with_default_language(parse_native_problem(known, place), language))
+        return problems
     return []
 
 

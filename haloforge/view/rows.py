@@ -28,6 +28,7 @@ from haloforge.view.sources import Source
 _NULLABLE = (
     *("logprob_sum", "raw_outcome", "parent", "messages", "num_turns", "end_reason", "code"),
     *("program_hash", "trivial", "custom_reward", "result_hash", "patch", "fixed_code"),
+    *("failed_test", "test_result", "cause"),
 )
 _T = TypeVar("_T")
 

@@ -40,11 +40,11 @@ def ours():
     """Tokens/s of rollout_stage on engines of our pool, as RAFT uses them."""
     import numpy as np
     import ray
+    from haloforge.rollout.stage import Requests, rollout_stage
 
     from haloforge.config import load_settings
     from haloforge.rollout.engine import Prompt
     from haloforge.rollout.settings import Sampling
-    from haloforge.rollout.stage import Requests, rollout_stage
     from haloforge.runtime.session import Session
     from haloforge.tasks.chat import render_prompt
     from tests.support.blocks import samples_in

@@ -21,19 +21,19 @@ from pathlib import Path
 import numpy as np
 import psutil
 import ray
+from haloforge.rollout.stage import Requests, rollout_stage
+from haloforge.runtime.sampling.judging import judged_rows
+from haloforge.verify.workers.stored import StoredSamples
 
 from haloforge.config import load_settings
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.settings import Sampling
-from haloforge.rollout.stage import Requests, rollout_stage
 from haloforge.runtime.sampling.engine_source import generate_and_judge
-from haloforge.runtime.sampling.judging import judged_rows
 from haloforge.runtime.sampling.source import SamplingJob
 from haloforge.runtime.session import Session
 from haloforge.store.shards import ShardWriter, read_judged
 from haloforge.tasks.chat import render_prompt
 from haloforge.tasks.problems import answer_start, read_problems
-from haloforge.verify.workers.stored import StoredSamples
 from tests.perf.generation_vs_vllm import ENGINE
 from tests.perf.measuring import apart, spread
 from tests.support.blocks import samples_in

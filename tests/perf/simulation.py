@@ -47,6 +47,7 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 import ray
 import ray.data
+from haloforge.schema.sample_blocks import judged_block, samples_of
 
 from haloforge.config import load_settings
 from haloforge.plan.fit import plan
@@ -58,7 +59,6 @@ from haloforge.runtime.sampling import engine_source, judging, ray_data_pass
 from haloforge.runtime.sampling.engine_source import generate_and_judge
 from haloforge.runtime.sampling.source import SamplingJob
 from haloforge.schema import SAMPLE_SCHEMA, VERDICT_SCHEMA, Problem, digest
-from haloforge.schema.sample_blocks import judged_block, samples_of
 from haloforge.store.shards import read_judged
 from haloforge.system.placement import Fleet
 from tests.support.fakes.session import FakeSession

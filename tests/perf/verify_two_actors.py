@@ -15,12 +15,12 @@ from pathlib import Path
 
 import psutil
 import ray
+from haloforge.runtime.sampling.judging import judged_rows
+from haloforge.verify.workers.stored import StoredSamples
 
 from haloforge.config import load_settings
 from haloforge.errors import InfraError
-from haloforge.runtime.sampling.judging import judged_rows
 from haloforge.runtime.session import Session
-from haloforge.verify.workers.stored import StoredSamples
 from tests.perf.measuring import Pace, apart, spread, tell
 from tests.perf.verify_cpp_vs_naive import TESTS, references
 

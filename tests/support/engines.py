@@ -5,11 +5,11 @@ import itertools
 
 import numpy as np
 import ray
+from haloforge.rollout.stage import Requests, rollout_stage
 
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.pool import EnginePool
 from haloforge.rollout.settings import RolloutSettings, Sampling
-from haloforge.rollout.stage import Requests, rollout_stage
 from haloforge.system.placement import Cluster, place
 from tests.support.blocks import samples_in
 from tests.support.processes import wait_until

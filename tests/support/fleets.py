@@ -5,11 +5,11 @@ from itertools import zip_longest
 
 import ray
 import ray.data
+from haloforge.verify.workers.stage import verify_stage
+from haloforge.verify.workers.stored import StoredSamples
 
 from haloforge.schema import Problem, Verdict
 from haloforge.verify.settings import VerifySettings
-from haloforge.verify.workers.stage import verify_stage
-from haloforge.verify.workers.stored import StoredSamples
 from tests.support.blocks import judged_in
 
 SCRIPTED = """

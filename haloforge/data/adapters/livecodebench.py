@@ -41,7 +41,8 @@ def adapt(row: Row, options: Options) -> Adapted:
     except ValidationError as error:
         return Adapted(LeftOut(first_fault(error)), NO_SOLUTIONS, "test")
     except (InputError, ValueError, KeyError, TypeError, AttributeError) as error:
-        return Adapted(LeftOut(str(error).removeprefix(f"{row.place}: ")), NO_SOLUTIONS, "test")
+        reason = error.about(row.place) if isinstance(error, InputError) else str(error)
+        return Adapted(LeftOut(reason), NO_SOLUTIONS, "test")
     # A model cannot solve the problem unless the starter code shows the names that the tests call.
     method = json.loads(row["metadata"]).get("func_name")
     if method and hidden_names(text(row, "starter_code"), ["Solution", method]):

@@ -162,10 +162,10 @@ class Entry(BaseModel, extra="forbid", frozen=True):
             adapted = adapter.adapt(mapped, options)
         except (InputError, *_WRONG_TYPE) as error:
             reason = "a field has a different type than in the original data set"
-            message = str(error) if isinstance(error, InputError) else f"{place}: {reason}"
+            fault = error if isinstance(error, InputError) else InputError(reason, place=place)
             if strict:
-                raise InputError(message) from None
-            return no_problem(message.removeprefix(f"{place}: "))
+                raise fault from None
+            return no_problem(fault.about(place))
         if isinstance(adapted.problem, LeftOut):
             return replace(adapted, ignored=ignored)
         provenance = {"source": self.origin.hub or self.name, "license": self.licence or None}
@@ -219,7 +219,9 @@ def value_at(row: dict[str, Any], path: str, place: str) -> Any:
             value = {str(index): each for index, each in enumerate(value)}
         if not isinstance(value, dict) or key not in value:
             names = ", ".join(sorted(map(str, value))) if isinstance(value, dict) else "none"
-            raise InputError(f"{place}: field '{path}' is missing; the fields there are: {names}")
+            raise InputError(
+                f"field '{path}' is missing; the fields there are: {names}", place=place
+            )
         value = value[key]
     return value
 
@@ -240,7 +242,7 @@ def _checked(fields: dict[str, Any], place: str, strict: bool) -> dict[str, Any]
     except InputError as error:
         if strict:
             raise
-        return LeftOut(str(error).removeprefix(f"{place}: "))
+        return LeftOut(error.about(place))
     except (RecursionError, ValueError) as error:
         return LeftOut(str(error))
     return problem.model_dump(exclude_defaults=True)

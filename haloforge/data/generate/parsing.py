@@ -94,13 +94,12 @@ def _read(answer: Answer, slot: Slot, topic: Topic, model: str) -> Problem:
         "source": f"{topic.name}, written by {model}",
     }
     try:
-        # This validates the fields, and makes the prompt show the names that the tests call. The
-        # empty string is the location that would precede ": " in an error message.
-        problem = problem_with_tested_names(fields, "")
+        # This validates the fields, and makes the prompt show the names that the tests call.
+        problem = problem_with_tested_names(fields, place="")
         # Encoding fails if the code has an unpaired surrogate, which no UTF-8 file could hold.
         json.dumps(problem.reference, ensure_ascii=False).encode()
     except InputError as error:
-        raise _RejectionError("malformed", str(error).removeprefix(": ")) from None
+        raise _RejectionError("malformed", error.without_place) from None
     except UnicodeEncodeError:
         raise _RejectionError(
             "malformed", "its solution contains an invalid Unicode character (a lone surrogate)"
@@ -224,7 +223,7 @@ def _stdio_tests(section: Any, min_tests: int) -> list[dict[str, str]]:
         # `cases` converts any known form of input/output tests to dicts with `stdin` and `stdout`.
         tests = cases(Row({"tests": section}, ""), "tests")
     except InputError as error:
-        raise _RejectionError("malformed", str(error).removeprefix(": ")) from None
+        raise _RejectionError("malformed", error.without_place) from None
     outputs: dict[str, str] = {}
     for test in tests:
         if outputs.setdefault(test["stdin"], test["stdout"]) != test["stdout"]:

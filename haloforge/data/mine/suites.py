@@ -16,7 +16,10 @@ from haloforge.data.mine import trials
 from haloforge.data.mine.causes import PREPARE, Cause
 from haloforge.data.mine.ecosystems import PYTHON
 from haloforge.data.mine.miner import Findings, Mining
-from haloforge.errors import AT_FAULT, InputError, ProblemFaultError
+from haloforge.errors import (
+    InputError,
+    ProblemFaultError,
+)
 from haloforge.schema import Outcome, Problem
 from haloforge.verify.project.commands import runner_of
 from haloforge.verify.project.runner import split_variables
@@ -65,7 +68,7 @@ class Suites:
                 "building and testing", "runs", trials.whole_suite, arguments_by_key
             ).values()
         except ProblemFaultError as error:
-            raise InputError(f"{mining.location}: {str(error).removeprefix(AT_FAULT)}") from None
+            raise InputError(error.lead + error.without_place, place=mining.location) from None
         return self._parse_run(row)
 
     def _check_baseline(self, mining: Mining, command_text: str) -> None:

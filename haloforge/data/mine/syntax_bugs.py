@@ -27,7 +27,6 @@ from haloforge.data.mine.suites import Suites
 from haloforge.data.mine.syntax.source import Function, grammar_of, parsed_file
 from haloforge.data.mine.syntax.tests import TestIndex, words_of
 from haloforge.data.mine.workers import Jobs, Step
-from haloforge.errors import AT_FAULT
 from haloforge.schema import Problem, digest
 from haloforge.tasks.patches import ASK_FOR_EDITS
 from haloforge.verify.edits.diffs import diff_of
@@ -189,8 +188,7 @@ class BugMiner(Miner):
             "checking those tests", trials.time_unchanged_project, jobs, unit="commands"
         )
         full_key = _command_key(self._suites.only(None))
-        if full_key in jobs and isinstance(error := self._seconds_or_error[full_key], str):
-            failure = error.removeprefix(AT_FAULT).removeprefix("reference fails its tests: ")
+        if full_key in jobs and isinstance(failure := self._seconds_or_error[full_key], str):
             self._mining.workers.report.warn(
                 "warning: the unchanged project fails its test command, so functions are left out "
                 "unless their own tests pass without the rest of the suite; to keep them, fix this "

@@ -18,7 +18,10 @@ from typing import Any, NamedTuple
 from haloforge.data.mine.bug_prompt import excerpt, failure_report
 from haloforge.data.mine.causes import Cause, cause_in, too_slow
 from haloforge.data.mine.findings import Reason
-from haloforge.errors import AT_FAULT, InputError, ProblemFaultError
+from haloforge.errors import (
+    InputError,
+    ProblemFaultError,
+)
 from haloforge.schema import Outcome, Problem
 from haloforge.verify.edits.draft import Changes
 from haloforge.verify.patch.judge import PatchedProject
@@ -129,11 +132,11 @@ def attempt(verifier: Verifier, problem: Problem, patch: str | None, seconds: fl
 
 def time_unchanged_project(verifier: Verifier, problem: Problem, seconds: float) -> float | str:
     """Checks that the unchanged project passes its tests as a correct solution must. Returns the
-    time in seconds if it does, and otherwise the error message."""
+    time in seconds if it does, and otherwise how they fail."""
     try:
         return verifier.patched_project(_with_time_limit(problem, seconds)).prove({}).run_ms / 1000
     except ProblemFaultError as error:
-        return str(error)
+        return error.without_place
 
 
 def try_bugs(
@@ -196,8 +199,7 @@ def try_commit(
     except InputError as error:  # For example, the commit's package.json is not valid.
         return Reason.FAILS_AFTER, Cause(str(error))
     except ProblemFaultError as error:  # For example, the commit needs a crate that was dropped.
-        without_advice = str(error).removeprefix(AT_FAULT).partition(";")[0]
-        return Reason.FAILS_AFTER, Cause(f"its {without_advice}")
+        return Reason.FAILS_AFTER, Cause(f"its {error.lead}{error.reason}")
     failure_line = textwrap.shorten(after.failure, _MAX_CAUSE_CHARS, placeholder=" ...")
     fails_after = Reason.FAILS_AFTER, after.cause or Cause(failure_line)
     if not (passing := after.named("passed")):
@@ -242,12 +244,9 @@ def _run_and_explain(project: PatchedProject, changes: Changes, problem: Problem
 def _summarise(run: Run, result: SuiteResult) -> Suite:
     """Reduces a run of the tests and its overall result to the plain values in a `Suite`."""
     test = result.failed_test
-    # The reason names the failed test, and gives its message after the next ": ".
-    _, _, after_test_name = result.reason.partition(f"{test}")
-    _, _, message = after_test_name.partition(": ")
     return Suite(
         outcome=result.outcome,
-        failure=failure_report(test, message) if test else excerpt(result.reason),
+        failure=failure_report(test, result.message) if test else excerpt(result.reason),
         failed_test=test,
         tests=[(each.name, each.status, each.suite) for each in run.tests.values() if each.name],
         seconds=run.result.wall_ms / 1000,

@@ -19,11 +19,11 @@ from pydantic import ValidationError
 from haloforge.data.validate.local import AnySession, InProcessSession, Row, judge_here
 from haloforge.data.validate.results import Results
 from haloforge.data.validate.rows import Kind, Reporter
-from haloforge.errors import CONSTANT_RESULT
 from haloforge.files.jsonl import first_fault
 from haloforge.files.rows import given_fields
 from haloforge.files.streams import read_file
 from haloforge.schema import Outcome, Problem
+from haloforge.schema.sample import VerdictCause
 from haloforge.store.judged import is_solved
 from haloforge.tasks.conversations import parse_row, to_native_format
 from haloforge.tasks.forms.native import is_public, problem_in
@@ -115,7 +115,7 @@ def _fault(sample: dict[str, Any], verdict: dict[str, Any]) -> tuple[Kind, str] 
     outcome = Outcome(verdict["outcome"])
     # An SQL reference may return the same result on every test database. That is not its fault,
     # and a separate check reports it as a weak test.
-    if is_solved(outcome) or verdict["diagnostics"] == CONSTANT_RESULT:
+    if is_solved(outcome) or verdict["cause"] == VerdictCause.CONSTANT_RESULT:
         return None
     first_line = "".join(verdict["diagnostics"].splitlines()[:1])
     # A PROBLEM_ERROR means that the problem is faulty, and an INFRA_ERROR that judging failed.

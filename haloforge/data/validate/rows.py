@@ -147,7 +147,7 @@ def check_row(line: str, place: str, purpose: Purpose | None) -> Checked:
         # Encoding fails if the row has an unpaired surrogate, which no UTF-8 file could hold.
         json.dumps(row, ensure_ascii=False).encode()
     except InputError as error:
-        return Checked([(Kind.JSON, _reason(error, place))])
+        return Checked([(Kind.JSON, error.about(place))])
     except UnicodeEncodeError:
         return Checked(
             [(Kind.SCHEMA, "the row contains half a surrogate pair, which is not valid Unicode")]
@@ -161,7 +161,7 @@ def check_row(line: str, place: str, purpose: Purpose | None) -> Checked:
         if is_pair(row):
             row["messages"] = turns_of_pair(row, place)
     except InputError as error:
-        return Checked([(Kind.SCHEMA, _reason(error, place))])
+        return Checked([(Kind.SCHEMA, error.about(place))])
     if purpose is None:
         answered = "text" in row or is_answered(row.get("messages"))
         purpose = "problems" if not answered and row.keys() & _PROBLEM_FIELDS else "sft"
@@ -186,7 +186,7 @@ def _check_sft_row(row: dict[str, Any], place: str) -> Checked:
                 messages = conversation(row, place)
             checked.turns = asked_turns(messages, None, text_in(row, "system", place))
         except InputError as error:
-            checked.faults.append((Kind.SCHEMA, _reason(error, place)))
+            checked.faults.append((Kind.SCHEMA, error.about(place)))
     elif "text" not in row:
         checked.faults.append((Kind.SCHEMA, "field 'text' (ChatML) or 'messages' is missing"))
     # `text` is compared with `messages` only without tools, whose rendering depends on the
@@ -224,7 +224,7 @@ def _check_problem(row: dict[str, Any], place: str) -> Checked:
         if problem.messages is not None:
             check_messages(problem.messages, place)
     except InputError as error:
-        return Checked([(Kind.SCHEMA, _reason(error, place))], is_problem=True)
+        return Checked([(Kind.SCHEMA, error.about(place))], is_problem=True)
     turns = Task(problem).prompt.turns
     return Checked(
         faults=_turn_faults(turns, "user"),
@@ -333,8 +333,3 @@ def _first_name_in(row: Mapping[str, Any], *fields: str) -> str | None:
     return next(
         (value[:_MAX_NAME_CHARACTERS] for value in values if isinstance(value, str) and value), None
     )
-
-
-def _reason(error: InputError, place: str) -> str:
-    """Returns the error's message without the row's location at its start."""
-    return str(error).removeprefix(f"{place}: ")

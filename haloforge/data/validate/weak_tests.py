@@ -19,8 +19,8 @@ from haloforge.data.validate.probes import Program, mutants, probes
 from haloforge.data.validate.references import judge_each, problems_in
 from haloforge.data.validate.results import Results
 from haloforge.data.validate.rows import Kind
-from haloforge.errors import CONSTANT_RESULT
 from haloforge.schema import UNSCORED, Outcome, Problem
+from haloforge.schema.sample import VerdictCause
 from haloforge.tasks.visible_tests import all_tests_visible
 
 _PROBE = "probe"
@@ -77,10 +77,9 @@ def find_weak(
         problem_id = verdict["problem_id"]
         outcome = verdict["outcome"]
         _row, _number, kind, description = sample["sample_id"].split("/", 3)
-        # For SQL, CONSTANT_RESULT means that the reference's result does not depend on the data.
-        if verdict["diagnostics"] == CONSTANT_RESULT and kind == _PROBE:
+        if verdict["cause"] == VerdictCause.CONSTANT_RESULT and kind == _PROBE:
             weak_ids[row] = problem_id
-            found.warn(Kind.WEAK_TESTS, row, f"problem {problem_id}: {CONSTANT_RESULT}")
+            found.warn(Kind.WEAK_TESTS, row, f"problem {problem_id}: {verdict['diagnostics']}")
         elif outcome in UNSCORED:  # The infrastructure failed, or the tests are broken.
             weakness.not_judged += 1
         elif kind == _PROBE:

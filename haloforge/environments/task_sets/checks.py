@@ -25,10 +25,10 @@ from haloforge.errors import InputError, ResourceError, raise_if_stopped
 from haloforge.files.jsonl import write_lines
 from haloforge.files.rows import Row
 from haloforge.schema import Outcome, digest
+from haloforge.schema.sample import VerdictCause
 from haloforge.store.cache import cache_folder
 from haloforge.tasks.forms.native import problem_in
 from haloforge.tasks.readiness import Cause, Readiness
-from haloforge.verify.patch.judge import PASSES_UNCHANGED
 from haloforge.verify.storage.snapshots import environment_named, environments
 from haloforge.verify.toolchains.environment import record_of
 from haloforge.verify.verifier import Verifier
@@ -147,6 +147,6 @@ def _cause_of(verdict: dict[str, Any], has_patch: bool) -> Cause | None:
         return None
     if verdict["outcome"] == Outcome.INFRA_ERROR:
         return Cause.INFRA_ERROR
-    if verdict["diagnostics"].startswith(PASSES_UNCHANGED):
+    if verdict["cause"] == VerdictCause.PASSES_UNCHANGED:
         return Cause.PASSES_UNCHANGED
     return Cause.NETWORK if _NO_NETWORK.search(verdict["diagnostics"]) else Cause.GOLD_FAILS

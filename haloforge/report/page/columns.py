@@ -21,6 +21,7 @@ from haloforge.console.sanitize import decoded, first_line
 from haloforge.errors import InfraError
 from haloforge.report.page.files import Files
 from haloforge.schema import UNSCORED, Outcome, digest, num_scored
+from haloforge.schema.sample import VerdictCause
 from haloforge.store.atomic import replacing
 from haloforge.store.cache import cache_folder
 from haloforge.store.commits import list_commits, stamp_of
@@ -55,6 +56,8 @@ class Counts:
     """The number of samples that each compiler or interpreter was used for."""
     lost: Counter[str] = field(default_factory=Counter)
     """The number of infrastructure errors, by the first line of their diagnostics."""
+    missing_tools: set[str] = field(default_factory=set)
+    """The reasons in `lost` that are about a missing compiler or tool."""
     at_fault: dict[str, str] = field(default_factory=dict)
     """The first line of the diagnostics for each problem whose tests are broken, by problem id."""
     lost_read: int = 0
@@ -235,9 +238,10 @@ def _read_unscored(
 
     `outcome_indices` holds each row's index into `outcomes`.
     """
-    columns = _read(shard, ["problem_id", "diagnostics"])
+    columns = _read(shard, ["problem_id", "diagnostics", "cause"])
     problems, problem_indices = _encoded(columns["problem_id"])
     texts, text_indices = _encoded(columns["diagnostics"])
+    causes, cause_indices = _encoded(columns["cause"])
     lines = [first_line(text) or "no reason was given" for text in texts]
     is_outcome_unscored = np.array([outcome in UNSCORED for outcome in outcomes])
     unscored_rows = np.flatnonzero(is_outcome_unscored[outcome_indices]).tolist()
@@ -248,5 +252,7 @@ def _read_unscored(
             counts.at_fault.setdefault(problems[problem_indices[row]], line)
         elif line in counts.lost or len(counts.lost) < _MAX_REASONS:
             counts.lost[line] += 1
+            if causes[cause_indices[row]] == VerdictCause.MISSING_TOOL:
+                counts.missing_tools.add(line)
         else:
             counts.lost["other reasons"] += 1

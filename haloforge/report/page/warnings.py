@@ -10,7 +10,6 @@ the texts of one kind of warning, from these parts of a `Run`:
 `visible` escapes control characters in text from the run's files.
 """
 
-import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
@@ -40,14 +39,6 @@ _WEAK_TIERS = {
     "landlock": "this weaker sandbox has no namespaces, so programs see the machine's processes",
     "unsafe": "only resource limits apply, so programs can read and write all of your files",
 }
-# Matches the diagnostics about a missing compiler or tool.
-_MISSING_TOOL = re.compile(
-    r"apt-get install"  # The diagnostics say how to install it.
-    r"|^cannot start "  # An example is `cannot start g++`.
-    r"|failed to run \("  # The reason follows in the parentheses.
-    r"|does not run \("  # Stored runs may have this wording of the same error.
-    r"|needs \S+: "  # An example is `rust needs rustc: ...`.
-)
 _MAX_WARNINGS = 30
 _MAX_MISSING_TOOLS = 3
 # A warning lists at most this many stages. The one about lost samples also quotes an error.
@@ -104,7 +95,8 @@ def _collapse(run: Run) -> Iterator[str]:
 
 def _missing_tools(run: Run) -> Iterator[str]:
     reasons = reasons_of(run.counted.values()).most_common()
-    about_tools = [(line, lost) for line, lost in reasons if _MISSING_TOOL.search(line)]
+    missing = {line for counts in run.counted.values() for line in counts.missing_tools}
+    about_tools = [(line, lost) for line, lost in reasons if line in missing]
     for line, lost in about_tools[:_MAX_MISSING_TOOLS]:
         text = f"a compiler or another tool is missing on a verifier's node: {line}"
         yield f"{text} ({plural(lost, 'sample')} lost)"

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Sequence
 
 from haloforge.benchmark.passk import Estimate
+from haloforge.console import stages
 
 NONE = "—"
 """The placeholder that is shown for a missing value."""
@@ -34,17 +35,7 @@ def interval(estimate: Estimate | None) -> str:
 
 
 def duration(seconds: float | None) -> str:
-    """Formats a duration in its two largest units, such as `1 h 06 min`."""
-    if seconds is None:
-        return NONE
-    whole = round(seconds)
-    if whole < 60:
-        return f"{seconds:.1f} s" if seconds < 10 else f"{whole} s"
-    if whole < 3600:
-        return f"{whole // 60} min {whole % 60:02d} s"
-    if whole < 48 * 3600:
-        return f"{whole // 3600} h {whole % 3600 // 60:02d} min"
-    return f"{whole // 86400} days {whole % 86400 // 3600} h"
+    return NONE if seconds is None else stages.duration(seconds)
 
 
 def listed(names: Sequence[str]) -> str:

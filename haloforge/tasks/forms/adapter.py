@@ -125,7 +125,7 @@ class Adapter(Generic[OptionsT]):
         which the row differs from the closest shape."""
         if not any(shape.fits(row) for shape in self.shapes):
             nearest = min((shape.faults(row) for shape in self.shapes), key=len)
-            raise InputError(f"{row.place}: {nearest[0]}")
+            raise InputError(f"{nearest[0]}", place=row.place)
 
     def extra_columns(self, row: Row) -> set[str]:
         """Returns the columns of `row` that the closest shape lacks, such as an `id` that a copy of
@@ -138,7 +138,8 @@ class Adapter(Generic[OptionsT]):
         for column in sorted(extra):
             if field := intended_field(column, closest.optional - frozenset(row)):
                 raise InputError(
-                    f"{row.place}: field '{column}' is unknown; did you mean '{field}'? Rename it"
+                    f"field '{column}' is unknown; did you mean '{field}'? Rename it",
+                    place=row.place,
                 )
         return extra
 

@@ -91,7 +91,7 @@ def conversation_of(row: Row) -> list[Message] | LeftOut:
     try:
         turns = conversation(row, row.place)
     except NoAnswerError as error:
-        return LeftOut(str(error).removeprefix(f"{row.place}: "))
+        return LeftOut(error.about(row.place))
     return LeftOut("its last answer is empty") if is_blank(turns[-1]) else turns
 
 

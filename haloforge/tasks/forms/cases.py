@@ -11,10 +11,6 @@ forms of tests that are already Python code.
 The judge `stdio` compares what the program prints, `function` and `pytest` run Python test code,
 and `calls` calls a function in any language. `judge_fields` is the entry point, and chooses among
 them.
-
-`format_5.is_active()` is true while rows are read by the rules of release 0.5.0, so that a run of
-that release gets the same tests when it resumes. The forms that were added later are then not
-recognized.
 """
 
 import json
@@ -29,7 +25,6 @@ from haloforge.languages.calls.harness import snake_case
 from haloforge.languages.calls.signature import Signature, Type, parse_signature
 from haloforge.languages.calls.values import Call
 from haloforge.schema import UNPARSED
-from haloforge.tasks import format_5
 from haloforge.tasks.forms.arguments import argument_lists, parameters_shown
 from haloforge.tasks.forms.code_tests import code_fields, is_python
 from haloforge.tasks.forms.python_calls import LIMITS, code_for_calls
@@ -108,7 +103,7 @@ def judge_fields(
 
 def _wraps_calls(tests: dict[str, Any]) -> bool:
     """Returns whether an object names the function that the tests inside it call."""
-    return bool(_function_named(tests)) and not format_5.is_active()
+    return bool(_function_named(tests))
 
 
 def _only_group(tests: Any) -> Any:
@@ -148,7 +143,7 @@ def _with_lists_parsed(cases: list[Case], parameters: range | None) -> list[Case
     unchanged. `parameters` has the numbers of arguments that the function accepts, if known."""
     by_format = all(case.lists_arguments for case in cases)
     inputs = [case.input for case in cases]
-    lists = None if format_5.is_active() else argument_lists(inputs, parameters, by_format)
+    lists = argument_lists(inputs, parameters, by_format)
     if lists is None:
         return cases
     return [
@@ -413,8 +408,6 @@ def _function_named(test: dict[str, Any]) -> str:
     """Returns the function or the method that `test` names, or an empty string if it names none."""
     metadata = test.get("metadata")
     name = test.get("fn_name") or (metadata.get("func_name") if isinstance(metadata, dict) else "")
-    if format_5.is_active():
-        return str(name or "")
     name = name or test.get("func_name") or function_in_metadata(test)
     other_name = test.get("function_name") or test.get("method_name")
     if not name and other_name != "main":  # A program's `main` uses standard input.

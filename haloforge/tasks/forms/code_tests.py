@@ -11,7 +11,6 @@ from typing import Any
 
 from haloforge.languages.python_parser import parse_module
 from haloforge.schema import UNPARSED
-from haloforge.tasks import format_5
 from haloforge.tasks.packed_tests import is_packed
 
 Fields = dict[str, Any]
@@ -77,9 +76,7 @@ def _assert_case(tests: Any) -> Fields | None:
 def _code_with_imports(tests: Any) -> Fields | None:
     """Reads `{"test_code": code}`, as in Skywork-OR1. It may have an `entry_point`, and code in
     `import_prefix` that runs before the solution."""
-    # `format_5` is active while rows are read as release 0.5.0 read them, so that its runs can
-    # resume. That release did not know this form.
-    if not isinstance(tests, dict) or format_5.is_active():
+    if not isinstance(tests, dict):
         return None
     code = next((tests[key] for key in _CODE_KEYS if tests.get(key)), None)
     if not isinstance(code, str) or tests.get("inputs") or tests.get("input"):

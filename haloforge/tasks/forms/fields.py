@@ -20,7 +20,9 @@ _T = TypeVar("_T")
 
 def wrong(row: Row, name: str, expected: str) -> InputError:
     """Returns the error for a field whose value is not what was `expected`."""
-    return InputError(f"{row.place}: field '{name}': expected {expected}, found {row[name]!r:.40}")
+    return InputError(
+        f"field '{name}': expected {expected}, found {row[name]!r:.40}", place=row.place
+    )
 
 
 def text(row: Row, name: str) -> str:
@@ -93,4 +95,4 @@ def _read(row: Row, name: str, read: Callable[[Any], _T]) -> _T:
     try:
         return read(row.get(name))
     except ValueError as error:
-        raise InputError(f"{row.place}: field '{name}': {error}") from None
+        raise InputError(f"field '{name}': {error}", place=row.place) from None

@@ -14,8 +14,6 @@ reference. A conversation includes the answer, and is for SFT. The entry points 
 - `with_known_columns` renames the columns of popular data sets, such as NeMo Gym's.
 - `place` says where a row is, such as `data.jsonl, line 7`. A `Row` is a dict with a `place`.
 - `COLUMNS` has the names that other data sets give to columns of tests, such as `test_cases`.
-- `format_5.is_active()` is true while rows are read for a resumed run of release 0.5.0. Newer
-  conversions are then skipped, because the run resumes only if its data is unchanged.
 """
 
 from contextlib import suppress
@@ -25,7 +23,6 @@ from typing import Any
 from haloforge.errors import InputError
 from haloforge.files.rows import Row
 from haloforge.schema import Message, Problem, asked_turns, digest
-from haloforge.tasks import format_5
 from haloforge.tasks.attachments import AMBIGUOUS_COLUMNS, foreign_columns, with_query_as_reference
 from haloforge.tasks.columns import (
     FALLBACK_ID_COLUMN,
@@ -118,7 +115,7 @@ def problem_in(row: dict[str, Any], place: str, ignored: set[str] | None = None)
             # A pair whose question or answer is empty still gives a problem, with only a prompt.
             if is_pair(converted):
                 return parse_problem({"prompt": converted["prompt"] or ""}, place)
-        raise InputError(f"{place}: {adapted.problem.reason}")
+        raise InputError(f"{adapted.problem.reason}", place=place)
     ignored |= adapted.ignored
     return parse_problem(adapted.problem, place)
 
@@ -157,10 +154,11 @@ def problem_fields(row: Row) -> Row:
     has_tests = bool(fields.keys() & {"tests", "test_code", *COLUMNS, *VERL_REWARD_COLUMNS})
     if not has_tests and {"input", "output"} <= row.keys():
         raise InputError(
-            f"{row.place}: the fields 'input' and 'output' are ambiguous; if they are a test, "
+            "the fields 'input' and 'output' are ambiguous; if they are a test, "
             "rename them to 'inputs' and 'outputs'; if 'output' is the answer to train on, run "
             "`halo-forge data prepare` with `--map answer=output --map prompt=QUESTION_COLUMN`, "
-            "and add `--map input=input` to append 'input' to the question"
+            "and add `--map input=input` to append 'input' to the question",
+            place=row.place,
         )
     # An unknown column is an error if it resembles a field's name, or seems to hold the only tests.
     refuse_misspelt(unknown, Problem.model_fields.keys() - AMBIGUOUS_COLUMNS, row.place)
@@ -207,7 +205,7 @@ def with_tests_in_place(row: dict[str, Any], place: str) -> dict[str, Any]:
     row = with_tests_found(with_known_columns(row))
     is_conversation = turns_column(row) is not None or "text" in row
     has_tests = any(row.get(name) for name in TEST_COLUMNS & COLUMNS)
-    if is_conversation or not has_tests or format_5.is_active():
+    if is_conversation or not has_tests:
         return row
     row = with_tests_gathered(without_empty(row))
     question = next((name for name in ("instruction", "query") if name in row), None)
@@ -238,9 +236,8 @@ def _adapt_for_sft(row: Row, language: str | None) -> Adapted:
 
 def _adapt_as_pair(row: Row, language: str | None) -> Adapted | None:
     """Converts only the question and the answer of a row. Returns None if it has no such pair."""
-    test_columns = () if format_5.is_active() else COLUMNS
     with suppress(InputError):
-        pair = as_pair({name: row[name] for name in row if name not in test_columns}, row.place)
+        pair = as_pair({name: row[name] for name in row if name not in COLUMNS}, row.place)
         if is_pair(pair):
             adapted = _adapt_converted(Row(pair, row.place), language, wants_conversation=True)
             return replace(adapted, ignored=frozenset(unread_columns(row)))

@@ -158,7 +158,7 @@ def problem_with_tested_names(fields: dict[str, Any], place: str) -> Problem:
     try:
         fields = with_names_shown(fields)
     except ValueError as error:
-        raise InputError(f"{place}: field 'test_code': {error}{judge_advice(fields)}") from None
+        raise InputError(f"field 'test_code': {error}{judge_advice(fields)}", place=place) from None
     return parse_problem(fields, place)
 
 
@@ -191,9 +191,10 @@ def _with_tests_converted(row: Row) -> dict[str, Any]:
     # The tests were converted to Python code, which cannot call a solution in another language.
     if "test_code" in judge_fields and language_of(text(row, "language") or "python") != "python":
         raise InputError(
-            f"{row.place}: field 'language': expected python for these tests, found "
+            f"field 'language': expected python for these tests, found "
             f"{row['language']!r:.40}; tests that are function calls work in other languages only "
-            "if the row has a 'signature' with the function's types"
+            "if the row has a 'signature' with the function's types",
+            place=row.place,
         )
     return with_test_fields({name: row[name] for name in row if name != "tests"}, judge_fields)
 
@@ -238,8 +239,9 @@ def _reference(row: Row, fields: dict[str, Any]) -> dict[str, str]:
     language = language or language_of_code(value)
     if not language:
         raise InputError(
-            f"{row.place}: field 'reference': cannot tell the language of this code; use "
-            "--language, or add a 'language' column"
+            "field 'reference': cannot tell the language of this code; use "
+            "--language, or add a 'language' column",
+            place=row.place,
         )
     return {language: unfenced(value)}
 

@@ -11,8 +11,7 @@ relative. An expected integer is never rounded, and allows only an absolute erro
 import json
 from typing import Any
 
-from haloforge.tasks import format_5
-from haloforge.verify.converted_calls import COMPARE_NUMBERS, COMPARE_NUMBERS_IN_FORMAT_5
+from haloforge.verify.converted_calls import COMPARE_NUMBERS
 
 LIMITS = {"wall_s": 30}
 """The limits for all calls of a problem together. The authors of APPS allow 4 s for each call."""
@@ -53,7 +52,4 @@ def code_for_calls(calls: list[tuple[list[Any], Any]]) -> str:
     """Returns test code that makes these calls. Each is a list of arguments and its result."""
     # The outer `dumps` turns the JSON into a string literal for the generated test code.
     cases_literal = json.dumps(json.dumps(calls))
-    # A run that release 0.5.0 began (format 5) resumes only if its test code is unchanged, so it
-    # gets that release's comparison.
-    comparison = COMPARE_NUMBERS_IN_FORMAT_5 if format_5.is_active() else COMPARE_NUMBERS
-    return CALLS.format(cases=cases_literal, compare_numbers=comparison)
+    return CALLS.format(cases=cases_literal, compare_numbers=COMPARE_NUMBERS)

@@ -5,9 +5,6 @@ A data set may spread its tests over several columns, such as `inputs`, `outputs
 
 A problem without tests rewards any program that compiles. A row's tests must therefore be read, or
 the row must be refused, which `require_tests_read` ensures.
-
-`format_5.is_active()` is true while rows are read for a run that release 0.5.0 began. Such a run
-resumes only if its problems are unchanged, so the steps that were added since are then skipped.
 """
 
 import re
@@ -16,7 +13,6 @@ from typing import Any
 
 from haloforge.errors import InputError
 from haloforge.schema import Problem
-from haloforge.tasks import format_5
 from haloforge.tasks.attachments import implied_judge, typed_signature
 from haloforge.tasks.columns import VERL_REWARD_COLUMNS
 from haloforge.tasks.conversations import QUESTION_AND_ANSWER_COLUMNS
@@ -93,7 +89,7 @@ def with_tests_found(row: dict[str, Any]) -> dict[str, Any]:
     """Renames a column such as `ground_truth` to `test_cases`, if it has the row's only tests. The
     code that they share with solutions moves from `extra_info` to `prelude`."""
     has_tests = any(row.get(name) for name in TEST_COLUMNS)
-    if has_tests or format_5.is_active() or row.keys().isdisjoint(READ_IF_TESTS):
+    if has_tests or row.keys().isdisjoint(READ_IF_TESTS):
         return row
     column = column_with_tests(row)
     if column is None:
@@ -119,7 +115,7 @@ def called_names(row: Mapping[str, Any]) -> dict[str, Any]:
     """Returns the names of the function that a row's tests call and of its class, under the keys of
     NAME_COLUMNS."""
     names = {name: row[name] for name in NAME_COLUMNS if row.get(name)}
-    if names.keys() - {"class_name"} or format_5.is_active():
+    if names.keys() - {"class_name"}:
         return names
     function = function_in_metadata(row)
     return {**names, "fn_name": function} if function else {}
@@ -128,7 +124,7 @@ def called_names(row: Mapping[str, Any]) -> dict[str, Any]:
 def unread_tests_column(row: Mapping[str, Any]) -> str | None:
     """Returns a column that seems to hold tests, of a row whose problem has turned out to have
     none. Returns None if there is no such column, or if the row names its judge."""
-    if implied_judge(row) or format_5.is_active():
+    if implied_judge(row):
         return None
     known = {*Problem.model_fields, *QUESTION_AND_ANSWER_COLUMNS} - {"metadata"}
     return _path_to_tests({name: row[name] for name in row if name not in known})
@@ -178,8 +174,9 @@ def require_tests_read(row: Mapping[str, Any], place: str) -> None:
 
 def unread_tests_error(column: str, place: str) -> InputError:
     return InputError(
-        f"{place}: field '{column}' is not read, although it may hold the tests; rename it to "
-        f"'tests', or convert the file with `halo-forge data prepare --map tests={column}`"
+        f"field '{column}' is not read, although it may hold the tests; rename it to "
+        f"'tests', or convert the file with `halo-forge data prepare --map tests={column}`",
+        place=place,
     )
 
 
@@ -187,7 +184,7 @@ def with_function_named(tests: Any, row: Mapping[str, Any]) -> Any:
     """Returns `tests` together with the row's columns that name the function under test, if the row
     has such columns."""
     names = called_names(row)
-    if not names or has_native_test_format(tests) or format_5.is_active():
+    if not names or has_native_test_format(tests):
         return tests
     return {**names, "test_cases": tests}
 

@@ -50,8 +50,9 @@ def refuse_images(row: Row) -> None:
     """Raises InputError if the row is from a data set that needs its Docker images."""
     if name := _docker_only_data_set(row):
         raise InputError(
-            f"{row.place}: this is a row of {name}, whose tests need its Docker images, which "
-            "haloforge cannot run; use SWE-bench, SWE-Gym, SWE-smith or SWE-rebench"
+            f"this is a row of {name}, whose tests need its Docker images, which "
+            "haloforge cannot run; use SWE-bench, SWE-Gym, SWE-smith or SWE-rebench",
+            place=row.place,
         )
 
 
@@ -94,9 +95,10 @@ def adapt(row: Row) -> Adapted:
         )
     if not clone.exists():
         raise InputError(
-            f"{row.place}: field 'project': this machine lacks the Git repository {clone}; run "
+            f"field 'project': this machine lacks the Git repository {clone}; run "
             f"{_PREPARE_COMMAND} here on the original tasks file and use its output (on a "
-            "cluster, run `halo-forge submit env --tasks FILE`)"
+            "cluster, run `halo-forge submit env --tasks FILE`)",
+            place=row.place,
         )
     patch = text(row, "patch")
     test_patch = text(row, "test_patch")
@@ -109,7 +111,7 @@ def adapt(row: Row) -> Adapted:
         test_changes = files.changes("test_patch", test_patch)
         changes = files.changes("patch", patch)
     except InputError as error:
-        raise InputError(f"{row.place}: {error}") from None
+        raise InputError(f"{error}", place=row.place) from None
     if repository.copied_at:
         # This is a row of SWE-smith, whose patch adds the bug. That patch sets the problem up, and
         # its reverse is the fix.

@@ -66,9 +66,10 @@ def _database(name: str, place: str, folder: str | None) -> Path:
     if found := database_by_id({"db_id": name, "databases": folder}, folder_of(place)):
         return found
     raise InputError(
-        f"{place}: field 'db_id': cannot find the database {name}/{name}.sqlite; unpack the "
+        f"field 'db_id': cannot find the database {name}/{name}.sqlite; unpack the "
         "benchmark's databases into a folder next to this file (searched: "
-        f"{folder or ', '.join(DATABASE_FOLDERS)})"
+        f"{folder or ', '.join(DATABASE_FOLDERS)})",
+        place=place,
     )
 
 

@@ -10,7 +10,6 @@ tests share (`prefix`), such as a class `ListNode`.
 from typing import Any
 
 from haloforge.files.rows import Row
-from haloforge.tasks import format_5
 from haloforge.tasks.columns import VERL_REWARD_COLUMNS
 from haloforge.tasks.conversations import question_in, turns_in
 from haloforge.tasks.forms.adapter import shape
@@ -74,13 +73,11 @@ def without_verl(row: Row) -> Row:
 def function_named_in(extra_info: Any) -> dict[str, Any]:
     """Returns the field `fn_name` if `extra_info` names the function that a row's tests call."""
     name = extra_info.get("fn_name") if isinstance(extra_info, dict) else None
-    return {"fn_name": name} if name and not format_5.is_active() else {}
+    return {"fn_name": name} if name else {}
 
 
 def shared_code(extra_info: Any) -> str:
     """Returns the code in a row's `extra_info` that runs before the solution and its tests, or an
     empty string if there is none."""
     prefix = extra_info.get("prefix") if isinstance(extra_info, dict) else None
-    # Release 0.5.0 ignored this code. `format_5` is active while the rows of one of its runs are
-    # read, because a run resumes only if its problems are unchanged.
-    return prefix if isinstance(prefix, str) and not format_5.is_active() else ""
+    return prefix if isinstance(prefix, str) else ""

@@ -54,9 +54,10 @@ def formatted_conversation(
         # Some settings, such as `example_values`, need the database's rows and not only its schema.
         if name := settings.first_that_reads_rows:
             raise InputError(
-                f"{place}: field 'database' is missing, but sql.{name} needs the database's "
+                f"field 'database' is missing, but sql.{name} needs the database's "
                 "contents; train on a file of SQL problems whose rows have that field, or turn "
-                f"sql.{name} off"
+                f"sql.{name} off",
+                place=place,
             )
         # The `CREATE` statements in the prompt serve as a database without rows.
         database = shown["schema"]
@@ -144,7 +145,8 @@ def _reading(database: str, place: str) -> Iterator[Source]:
             yield Source(address_of(local_snapshot(str(database_snapshot(database))) / FILE))
     except sqlite3.Error as error:
         raise InputError(
-            f"{place}: field 'database': the database's schema cannot be loaded ({error}), and the "
+            f"field 'database': the database's schema cannot be loaded ({error}), and the "
             "sql.* settings need it to write the prompt; correct the schema, or remove those "
-            "settings"
+            "settings",
+            place=place,
         ) from None

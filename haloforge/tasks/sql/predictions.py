@@ -60,8 +60,9 @@ def problem_order(path: Path, source: str | None, problems: Sequence[Problem]) -
         # In these benchmarks, a problem's `group` is the name of its database.
         if problem.sql_benchmark and database and database != problem.group:
             raise InputError(
-                f"{place}: expected database '{problem.group}', found '{database}'; the "
-                f"predictions must be in the order of the questions in {source}"
+                f"expected database '{problem.group}', found '{database}'; the "
+                f"predictions must be in the order of the questions in {source}",
+                place=place,
             )
     return [each.problem_id for each in problems]
 

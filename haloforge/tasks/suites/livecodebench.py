@@ -196,8 +196,9 @@ def _tests(row: Row) -> tuple[list[dict[str, str]], int]:
         return [*public, *unpacked(row["private_test_cases"])], len(public)
     except ValueError as error:
         raise InputError(
-            f"{row.place}: this row's tests cannot be read: {error}; if you downloaded this file "
-            "yourself, your copy may be corrupt, so download it again"
+            f"this row's tests cannot be read: {error}; if you downloaded this file "
+            "yourself, your copy may be corrupt, so download it again",
+            place=row.place,
         ) from None
 
 

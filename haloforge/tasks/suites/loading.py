@@ -231,7 +231,7 @@ def _within_dates(
             day = date.fromisoformat(row[suite.date_field][:10])
         except (TypeError, ValueError):
             raise InputError(
-                f"{row.place}: field '{suite.date_field}': expected a date such as 2024-09-01"
+                f"field '{suite.date_field}': expected a date such as 2024-09-01", place=row.place
             ) from None
         if first <= day <= last:
             yield row

@@ -26,8 +26,9 @@ def multipl_e(rows: Iterable[Row], style: Style, official: bool = False) -> Iter
         if language is None:
             known = ", ".join(BY_NAME)
             raise InputError(
-                f"{row.place}: field 'language' is '{row['language']}', but must be one of "
-                f"MultiPL-E's own language codes: {known}"
+                f"field 'language' is '{row['language']}', but must be one of "
+                f"MultiPL-E's own language codes: {known}",
+                place=row.place,
             )
         yield Problem.model_validate(
             {

@@ -5,8 +5,9 @@ preserved when the file is edited.
 """
 
 import codecs
-import re
 from contextlib import suppress
+from io import BytesIO
+from tokenize import detect_encoding
 
 from haloforge.verify.edits.lines import differences, lines_of
 
@@ -16,13 +17,6 @@ _BOM_ENCODINGS = {
     codecs.BOM_UTF16_LE: "utf-16-le",
     codecs.BOM_UTF16_BE: "utf-16-be",
 }
-_DECLARATION = re.compile(
-    r"(?:[ \t\f]*(?:#.*)?\r?\n)??"  # An optional first line that is blank or a comment.
-    r"[ \t\f]*#.*?coding[:=][ \t]*"  # A comment, up to its `coding:` or `coding=`.
-    r"([-\w.]+)"  # The encoding's name.
-)
-"""Matches a comment such as `# coding: latin-1` in the first two lines, and captures the
-encoding."""
 _DECLARATION_WINDOW = 400
 """The number of characters at the start of a file that are searched for a `coding:` comment."""
 _ASCII_PROBE = "# a\\u+~.\n"
@@ -80,14 +74,12 @@ def _encoding_of(content: bytes) -> str:
 def _declared_encoding(text: str) -> str | None:
     """Returns the encoding that a PEP 263 comment declares, or None. Codecs that are not meant for
     source files, such as Punycode, are ignored."""
-    declaration = _DECLARATION.match(text[:_DECLARATION_WINDOW])
-    if not declaration:
-        return None
-    encoding = declaration[1]
-    with suppress(LookupError, UnicodeError):
+    head = BytesIO(text[:_DECLARATION_WINDOW].encode("ascii", "replace"))
+    with suppress(SyntaxError, LookupError, UnicodeError):
+        encoding, lines = detect_encoding(head.readline)
         # The codec for domain names, IDNA, would pass the probe, so it is ruled out by name.
         if encoding.lower() != "idna" and _ASCII_PROBE.encode().decode(encoding) == _ASCII_PROBE:
-            return encoding
+            return encoding if b"coding" in b"".join(lines) else None
     return None
 
 

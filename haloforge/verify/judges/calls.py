@@ -17,7 +17,13 @@ from haloforge.schema import Outcome, Problem
 from haloforge.verify.extraction.extract import Extracted
 from haloforge.verify.judges.compilation import compile_answer, run_command
 from haloforge.verify.judges.given_code import given_by, with_implicit_imports
-from haloforge.verify.judges.judgement import Judgement, failure, is_repeatable_run
+from haloforge.verify.judges.judgement import (
+    FailedTest,
+    Judgement,
+    failure,
+    is_repeatable_run,
+    with_failures,
+)
 from haloforge.verify.limits import run_limits
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
@@ -71,13 +77,11 @@ def judge_calls(
     ]
     failures = _failures(solution.name, calls, results, passed, run)
     return replace(
-        built.judgement(),
-        outcome=next(iter(failures), Outcome.PASSED),
+        with_failures(built.judgement(), failures),
         # `ran` means that the program did not crash, even if its results were wrong.
         ran=all(outcome is Outcome.WRONG_ANSWER for outcome in failures),
         tests_passed=sum(passed),
         tests_total=len(calls),
-        diagnostics="\n".join([*failures.values(), *built.diagnostics.splitlines()]),
         run_ms=run.wall_ms,
         is_repeatable=built.is_repeatable and is_repeatable_run(run, limits.wall_s),
     )
@@ -85,26 +89,26 @@ def judge_calls(
 
 def _failures(
     name: str, calls: Sequence[Call], results: list[Any], passed: list[bool], run: RunResult
-) -> dict[Outcome, str]:
-    """Describes the first failed test for each outcome. A crash or a timeout comes before a wrong
-    result."""
+) -> dict[Outcome, FailedTest]:
+    """Describes the first failed test for each outcome."""
 
-    def line(index: int, what: str) -> str:
+    def failed(index: int, what: str) -> FailedTest:
         # The brackets of the list of arguments are dropped.
         arguments = _shown(calls[index].arguments)[1:].removesuffix("]")
         expected = _shown(calls[index].expected)
-        return f"test {index + 1}: {name}({arguments}) {what}; expected {expected}"
+        reason = f"{name}({arguments}) {what}; expected {expected}"
+        return FailedTest(f"test {index + 1}: {reason}", index + 1, f"({reason})")
 
     failures = {}
     if len(results) < len(calls):
         outcome, reason = failure(run) or (Outcome.RUNTIME_ERROR, "ended without a result")
-        failures[outcome] = line(len(results), reason)
+        failures[outcome] = failed(len(results), reason)
     elif ending := failure(run):
         outcome, reason = ending
-        failures[outcome] = f"after its last test, the program {reason}"
+        failures[outcome] = FailedTest(f"after its last test, the program {reason}")
     if not all(passed):
         index = passed.index(False)
-        failures[Outcome.WRONG_ANSWER] = line(index, f"returned {_shown(results[index])}")
+        failures[Outcome.WRONG_ANSWER] = failed(index, f"returned {_shown(results[index])}")
     return failures
 
 

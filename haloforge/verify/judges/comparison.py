@@ -10,7 +10,7 @@ import re
 from collections.abc import Sequence
 from decimal import Context, Decimal, localcontext
 
-from haloforge.errors import AT_FAULT, ProblemFaultError
+from haloforge.errors import ProblemFaultError
 from haloforge.sandbox.places import PYTHON
 from haloforge.schema import Comparison, Limits, Test
 from haloforge.verify.judges.judgement import describe_ending
@@ -126,6 +126,11 @@ def excerpt(printed: bytes) -> str:
     return repr(text) + ("..." if len(printed) > 200 else "")
 
 
+def beginning(printed: bytes) -> str:
+    """Returns the first 200 bytes of an output as text."""
+    return printed[:200].decode(errors="replace") + ("..." if len(printed) > 200 else "")
+
+
 def run_checker(
     checker: str, runs: Sequence[tuple[Test, bytes]], sandbox: Sandbox, settings: VerifySettings
 ) -> list[bool]:
@@ -151,7 +156,7 @@ def run_checker(
         return [run_checker(checker, [run], sandbox, settings)[0] for run in runs]
     test, printed = runs[0]
     if printed == test.stdout.encode():
-        raise ProblemFaultError(f"{AT_FAULT}checker {describe_ending(result)}")
+        raise ProblemFaultError(f"checker {describe_ending(result)}")
     # This call raises ProblemFaultError if the checker also fails on the expected output.
     run_checker(checker, [(test, test.stdout.encode())], sandbox, settings)
     return [False]

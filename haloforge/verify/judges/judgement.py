@@ -8,9 +8,12 @@ status 0 within all limits, and `killed` if the sandbox ended it for exceeding a
 import math
 import re
 import signal
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
 from itertools import pairwise
+from typing import NamedTuple
 
+from haloforge.errors import ProblemFaultError
 from haloforge.sandbox.process import RunResult
 from haloforge.schema import Outcome
 
@@ -58,9 +61,46 @@ class Judgement:
     patch: str | None = None
     """The unified diff of a completion's edits, if the problem asks for changes to a project."""
     failed_test: str | None = None
-    """The test runner's name for the test whose failure `diagnostics` shows. It is None if the
-    failure has another cause, such as a limit, a crash of the runner or a module that does not
-    load."""
+    """The number or the name of the test whose failure `diagnostics` shows. It is None if the
+    failure has another cause, such as a crash of the test runner or a module that does not load."""
+    test_result: str | None = None
+    cause: str | None = None
+    failure_if_sound: str = ""
+    """For a `problem_error`, the program's diagnostics if the problem turns out to be sound."""
+
+    def blaming(self, error: ProblemFaultError) -> "Judgement":
+        """Returns this judgement as a `problem_error`. Its other fields are kept, because the
+        program counts as wrong unless the problem fails in this way without it too."""
+        return replace(
+            self,
+            outcome=Outcome.PROBLEM_ERROR,
+            diagnostics=str(error),
+            cause=error.verdict_cause,
+            failure_if_sound=error.without_place,
+        )
+
+
+class FailedTest(NamedTuple):
+    """The first failure of one kind among a problem's numbered tests."""
+
+    line: str
+    number: int | None = None
+    result: str | None = None
+
+
+def with_failures(built: Judgement, failures: Mapping[Outcome, FailedTest]) -> Judgement:
+    """Returns the judgement of a program that compiled with `built` and then had these failures. A
+    crash or a timeout is more informative than a wrong answer, so it decides the outcome."""
+    ordered = sorted(failures.items(), key=lambda item: item[0] is Outcome.WRONG_ANSWER)
+    outcome, first = next(iter(ordered), (Outcome.PASSED, FailedTest("")))
+    lines = [*(failure.line for _, failure in ordered), *built.diagnostics.splitlines()]
+    return replace(
+        built,
+        outcome=outcome,
+        diagnostics="\n".join(lines),
+        failed_test=str(first.number) if first.number else None,
+        test_result=first.result,
+    )
 
 
 def is_repeatable_run(result: RunResult, wall_s: float = math.inf) -> bool:

@@ -13,7 +13,7 @@ import re
 import secrets
 from dataclasses import replace
 
-from haloforge.errors import unrunnable
+from haloforge.errors import UnrunnableTestsError
 from haloforge.languages import LANGUAGES
 from haloforge.sandbox.process import RunResult
 from haloforge.schema import Outcome, Problem
@@ -171,5 +171,5 @@ def _may_be_in_solution(name: str, problem: Problem) -> bool:
 def _missing_library_error(library: str) -> Judgement:
     """Returns the judgement for tests that import a library that is not installed. A program can
     forge that message, so the verifier checks it without the program."""
-    reason = unrunnable(f"they import {library}, which is not installed")
-    return Judgement(Outcome.PROBLEM_ERROR, diagnostics=reason, is_repeatable=False)
+    error = UnrunnableTestsError(f"they import {library}, which is not installed")
+    return Judgement(Outcome.PROBLEM_ERROR, is_repeatable=False).blaming(error)

@@ -11,9 +11,15 @@ from haloforge.sandbox.limits import BoxLimits
 from haloforge.sandbox.process import RunResult, sealed_file
 from haloforge.schema import Outcome, Problem, Test
 from haloforge.verify.extraction.extract import Extracted
-from haloforge.verify.judges.comparison import excerpt, outputs_match, run_checker
+from haloforge.verify.judges.comparison import beginning, excerpt, outputs_match, run_checker
 from haloforge.verify.judges.compilation import compile_answer, run_command
-from haloforge.verify.judges.judgement import Judgement, failure, is_repeatable_run
+from haloforge.verify.judges.judgement import (
+    FailedTest,
+    Judgement,
+    failure,
+    is_repeatable_run,
+    with_failures,
+)
 from haloforge.verify.limits import run_limits
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
@@ -54,22 +60,18 @@ def judge_stdio(
                 break
     runs = list(zip(problem.tests, results, strict=False))  # Tests that did not run are left out.
     passed = _passed(problem, runs, sandbox, settings)
-    failures: dict[Outcome, str] = {}
+    failures: dict[Outcome, FailedTest] = {}
     for number, (result, right) in enumerate(zip(results, passed, strict=True), 1):
         outcome, reason = judge_run(result, right)
         if outcome is not Outcome.PASSED:
-            failures.setdefault(outcome, f"test {number}: {reason}")
-    # A crash or a timeout is more informative than a wrong answer on another test, so it comes
-    # first.
-    failures = dict(sorted(failures.items(), key=lambda item: item[0] is Outcome.WRONG_ANSWER))
+            shown = beginning(result.stdout) if outcome is Outcome.WRONG_ANSWER else f"({reason})"
+            failures.setdefault(outcome, FailedTest(f"test {number}: {reason}", number, shown))
     lacks_output = any(test.stdout.strip() and not run.stdout.strip() for test, run in runs)
     return replace(
-        built.judgement(),
-        outcome=next(iter(failures), Outcome.PASSED),
+        with_failures(built.judgement(), failures),
         ran=not lacks_output and all(result.clean for result in results),
         tests_passed=sum(passed),
         tests_total=len(problem.tests),
-        diagnostics="\n".join([*failures.values(), *built.diagnostics.splitlines()]),
         run_ms=sum(result.wall_ms for result in results),
         is_repeatable=built.is_repeatable
         and all(is_repeatable_run(result, limits.wall_s) for result in results),

@@ -27,7 +27,11 @@ from fcntl import F_SETPIPE_SZ, fcntl
 from importlib import metadata
 from pathlib import Path
 
-from haloforge.errors import AT_FAULT, InfraError, ProblemFaultError, unrunnable
+from haloforge.errors import (
+    InfraError,
+    ProblemFaultError,
+    UnrunnableTestsError,
+)
 from haloforge.languages.python_parser import PARSER_LOCK
 from haloforge.sandbox.box import BUSY_FACTOR
 from haloforge.sandbox.launcher import script
@@ -212,10 +216,7 @@ def run_tests(
         and Outcome.TIMEOUT not in failures,
     )
     if reason := _reason_not_judged(failures, test_code, answer.code):
-        # The other fields are kept, because the solution counts as wrong unless the problem's
-        # reference fails in this way too.
-        blamed = unrunnable(reason)
-        judgement = replace(judgement, outcome=Outcome.PROBLEM_ERROR, diagnostics=blamed)
+        judgement = judgement.blaming(UnrunnableTestsError(reason))
     return judgement, bytes(printed)
 
 
@@ -232,10 +233,10 @@ def _failures(report: Report, solution_run: RunResult, tests_run: RunResult) -> 
     """Returns a reason for each kind of failure, with the most informative first. The result is
     empty if the solution passed."""
     if report.broken is not None:
-        raise ProblemFaultError(f"{AT_FAULT}tests are at fault: {report.broken}")
+        raise ProblemFaultError(f"tests are at fault: {report.broken}")
     # Tests that die before they have used the solution are themselves at fault.
     if not report.end and not report.used:
-        raise ProblemFaultError(f"{AT_FAULT}tests {describe_ending(tests_run)}")
+        raise ProblemFaultError(f"tests {describe_ending(tests_run)}")
     if not report.compiled:
         reason = "" if report.diagnostics else f"compiling {describe_ending(solution_run)}"
         return {Outcome.COMPILE_ERROR: reason}
@@ -266,8 +267,8 @@ def _failures_without_failed_test(report: Report) -> dict[Outcome, str]:
     Raises ProblemFaultError if no test uses the solution."""
     if not report.used:
         raise ProblemFaultError(
-            f"{AT_FAULT}tests are at fault: none of them calls the solution; make them call the "
-            "function that the prompt asks for"
+            "tests are at fault: none of them calls the solution",
+            advice="make them call the function that the prompt asks for",
         )
     if not report.answered:
         return {Outcome.WRONG_ANSWER: "no test got an answer from it"}

@@ -2,7 +2,10 @@
 
 import threading
 
-from haloforge.errors import AT_FAULT, InputError, ProblemFaultError
+from haloforge.errors import (
+    InputError,
+    ProblemFaultError,
+)
 from haloforge.schema import Outcome, Problem
 from haloforge.verify.edits.draft import Changes, EditError
 from haloforge.verify.extraction.extract import PROGRAM, Extracted, Wanted
@@ -32,7 +35,7 @@ class PatchJudge(ProjectJudge):
         try:
             project = PatchedProject(problem, context.place)
         except InputError as error:
-            raise ProblemFaultError(f"{AT_FAULT}{error}") from None
+            raise ProblemFaultError(str(error)) from None
         # The judgement depends on the test runner's version, and on the problem's fields that
         # affect testing (JUDGED_BY).
         depends_on = [project.version, problem.model_dump(include={*JUDGED_BY, "reference"})]
@@ -101,5 +104,5 @@ def _baseline(project: PatchedProject, key: str, context: JudgeContext) -> Basel
             try:
                 return Baseline(*context.remembered(key, project.measure))
             except ProblemFaultError as error:
-                faults.append(str(error))
-    return Judgement(Outcome.PROBLEM_ERROR, diagnostics=faults[-1], is_repeatable=False)
+                faults.append(Judgement(Outcome.PROBLEM_ERROR, is_repeatable=False).blaming(error))
+    return faults[-1]

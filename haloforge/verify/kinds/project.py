@@ -7,7 +7,11 @@ import re
 from contextlib import suppress
 from functools import partial
 
-from haloforge.errors import AT_FAULT, InputError, ProblemFaultError
+from haloforge.errors import (
+    FailingReferenceError,
+    InputError,
+    ProblemFaultError,
+)
 from haloforge.languages.file import LanguageFile
 from haloforge.sandbox.places import Places
 from haloforge.schema import Outcome, Problem
@@ -77,7 +81,7 @@ class ProjectJudge(Judge):
             return run(as_completion(files, problem.language) if len(files) > 1 else stub)
         judgement = run(reference)
         if judgement.outcome is Outcome.COMPILE_ERROR:  # `trial` measures no baseline after that.
-            raise ProblemFaultError(f"{AT_FAULT}reference fails its tests: {judgement.diagnostics}")
+            raise FailingReferenceError(judgement.diagnostics)
         return judgement
 
     def check(self, problem: Problem, place: Workplace) -> None:

@@ -20,9 +20,13 @@ from dataclasses import replace
 from functools import cached_property, partial
 from typing import NamedTuple
 
-from haloforge.errors import AT_FAULT, InputError, ProblemFaultError
+from haloforge.errors import (
+    InputError,
+    ProblemFaultError,
+)
 from haloforge.sandbox.limits import BoxLimits
 from haloforge.schema import Outcome, Problem
+from haloforge.schema.sample import VerdictCause
 from haloforge.verify.edits.completions import changes_of, edited_draft
 from haloforge.verify.edits.diffs import diff_of
 from haloforge.verify.edits.draft import (
@@ -46,7 +50,6 @@ from haloforge.verify.storage.trees import Tree, edited, file_text
 from haloforge.verify.workplaces import Workplace
 from haloforge.verify.workspace.workspace import Workspace
 
-PASSES_UNCHANGED = f"{AT_FAULT}tests pass without any change"
 _SPARE_S = 60
 _MAX_SLOWDOWN = 10
 """A completion's tests may take `_SPARE_S` seconds plus this multiple of the reference's time."""
@@ -293,14 +296,16 @@ class PatchedProject(Project):
         else:
             deciding_tests = [*run.tests]
         if self._outcome(run, deciding_tests).outcome is Outcome.PASSED:
-            raise ProblemFaultError(PASSES_UNCHANGED)
+            raise ProblemFaultError(
+                "tests pass without any change", verdict_cause=VerdictCause.PASSES_UNCHANGED
+            )
         if self.fix:
             return  # The reference has passed, so the tests have the libraries that they need.
         tree = with_changes_applied(self._tree, self._hidden)
         library = self._missing_library_in(run, tree)
         if library:
             raise ProblemFaultError(
-                f"{AT_FAULT}tests import {library}, which the environment lacks; {HOW_TO_INSTALL}"
+                f"tests import {library}, which the environment lacks", advice=HOW_TO_INSTALL
             )
 
     def run_trusted(self, changes: Changes) -> tuple[Run, SuiteResult]:

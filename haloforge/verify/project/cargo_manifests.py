@@ -13,7 +13,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import PurePosixPath
 from typing import Any
 
-from haloforge.errors import ProblemFaultError, unrunnable
+from haloforge.errors import ProblemFaultError, UnrunnableTestsError
 from haloforge.verify.project.runner import HOW_TO_INSTALL
 from haloforge.verify.storage.trees import Tree
 
@@ -88,7 +88,7 @@ def require_crates(tree: Tree, lock: bytes = b"") -> None:
 
 def _missing_crate(name: str) -> ProblemFaultError:
     reason = f"they need the crate {name}, which the environment lacks; {HOW_TO_INSTALL}"
-    return ProblemFaultError(unrunnable(reason))
+    return UnrunnableTestsError(reason)
 
 
 def _is_patched(name: str, tree: Tree) -> bool:
@@ -139,4 +139,4 @@ def parsed(path: str, tree: Tree) -> dict[str, Any]:
     try:
         return tomllib.loads(content.decode("utf-8-sig") if isinstance(content, bytes) else "")
     except ValueError as error:
-        raise ProblemFaultError(unrunnable(f"{path} is not valid TOML ({error})")) from None
+        raise UnrunnableTestsError(f"{path} is not valid TOML ({error})") from None

@@ -19,12 +19,13 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from functools import cached_property
 
-from haloforge.errors import AT_FAULT, ProblemFaultError, ResourceError, unrunnable
+from haloforge.errors import FailingReferenceError, ResourceError, UnrunnableTestsError
 from haloforge.sandbox.base import INSTALL
 from haloforge.sandbox.box_files import READ_ONLY_TREE
 from haloforge.sandbox.limits import MIB, BoxLimits
 from haloforge.sandbox.process import RunResult
 from haloforge.schema import Outcome, Problem
+from haloforge.schema.sample import VerdictCause
 from haloforge.verify.extraction.answer_files import files_of
 from haloforge.verify.formats import format_of
 from haloforge.verify.judges.judgement import Judgement, failure, is_repeatable_run
@@ -51,8 +52,7 @@ _CANNOT_BE_MARKED = (
     "haloforge cannot confirm that they run to their end, because it does not recognize how they "
     "are defined; write them as ordinary test functions"
 )
-SKIPPED_TESTS_NOTE = "the project turns off some of its tests"
-"""The diagnostics begin with this text if a completion passed but some tests were skipped."""
+_SKIPPED_TESTS_NOTE = "the project turns off some of its tests"
 _TEST_SOURCE = re.compile(r"(?i)(?:test|spec).*\.(?:py|[cm]?[jt]sx?|rs|go|java|c|cc|cpp)$")
 """Matches the path of a source file if it contains "test" or "spec"."""
 _TEST_OR_ASSERTION = re.compile(rb"assert|\btest|Test|raise")
@@ -90,6 +90,8 @@ class SuiteResult:
     outcome: Outcome
     reason: str = ""
     failed_test: str | None = None
+    message: str = ""
+    """The message of `failed_test`."""
 
     def judgement(self, runs: list[Run], wanted: list[str], passed: ExpectedTests) -> Judgement:
         """Builds the judgement from this outcome, the `runs` that led to it, the names of the
@@ -195,10 +197,10 @@ class Project:
         judgement, expected = self._run_and_judge(run_tests, None, is_reference=True)
         if judgement.diagnostics == FORGED:
             # A reference does not forge, so its tests have a form that cannot be marked.
-            raise ProblemFaultError(unrunnable(_CANNOT_BE_MARKED))
+            raise UnrunnableTestsError(_CANNOT_BE_MARKED)
         if judgement.outcome is not Outcome.PASSED:
             reason = " ".join(judgement.diagnostics.split())[:_MAX_REASON_CHARACTERS]
-            raise ProblemFaultError(f"{AT_FAULT}reference fails its tests: {reason}")
+            raise FailingReferenceError(reason)
         return judgement, expected
 
     def _run_and_judge(
@@ -221,9 +223,9 @@ class Project:
             if library:
                 # Return the problem error instead of raising it. A completion can forge a message
                 # about a missing library, and that must not stop other completions.
-                reason = unrunnable(f"they import {library}, which the environment lacks")
-                problem_error = SuiteResult(Outcome.PROBLEM_ERROR, reason)
-                return problem_error.judgement([run], wanted, passed), passed
+                error = UnrunnableTestsError(f"they import {library}, which the environment lacks")
+                judgement = SuiteResult(Outcome.PROBLEM_ERROR).judgement([run], wanted, passed)
+                return judgement.blaming(error), passed
             return result.judgement([run], wanted, passed), passed
         # The tests passed. The run with marked tests must now show that they reached their end.
         runs = [run] if runs_once else [run, run_tests(token)]
@@ -237,16 +239,17 @@ class Project:
         if not confirmed:
             return _result_without_token(marked_run).judgement(runs, wanted, passed={}), {}
         reported_token = {name: name in confirmed for name in passed}
-        success = SuiteResult(Outcome.PASSED, self._note_on_skips(run))
-        return success.judgement(runs, wanted, reported_token), reported_token
+        note = self._note_on_skips(run)
+        success = SuiteResult(Outcome.PASSED, note).judgement(runs, wanted, reported_token)
+        return replace(success, cause=VerdictCause.SKIPPED_TESTS if note else None), reported_token
 
     def _note_on_skips(self, run: Run) -> str:
         """Returns a note for the diagnostics if the project turns off some tests, or else ""."""
         skipped = run.named("skipped")
         if skipped:
             details = f"{len(skipped)} of {len(run.tests)}, such as {skipped[0]}"
-            return f"{SKIPPED_TESTS_NOTE} ({details})"
-        return SKIPPED_TESTS_NOTE if self._runner.hides_tests(self._arguments, self._tree) else ""
+            return f"{_SKIPPED_TESTS_NOTE} ({details})"
+        return _SKIPPED_TESTS_NOTE if self._runner.hides_tests(self._arguments, self._tree) else ""
 
     def _tests_with_token(self, run: Run, token: str, expected: ExpectedTests) -> set[str]:
         """Returns the tests that reported the anti-forgery token, or an empty set if a test that
@@ -305,7 +308,9 @@ class Project:
         message = test.message.strip() or stderr[-_STDERR_TAIL:]
         # `failed_test` is set only if the name is a test, not a file, and its message is useful.
         is_explained = self._runner.is_test(test.name) and message not in ("", UNFINISHED)
-        return SuiteResult(outcome, f"{chosen}: {message}", test.name if is_explained else None)
+        return SuiteResult(
+            outcome, f"{chosen}: {message}", test.name if is_explained else None, message
+        )
 
     def _missing_library(self, run: Run) -> str:
         """Returns the library whose absence made `run` fail, or "". A subclass overrides this."""

@@ -12,7 +12,10 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from itertools import takewhile
 
-from haloforge.errors import ProblemFaultError, ResourceError, unrunnable
+from haloforge.errors import (
+    ResourceError,
+    UnrunnableTestsError,
+)
 from haloforge.sandbox.process import RunResult
 from haloforge.verify.project.node import NODE_RUNNERS, RUNNER_NAMES, Jest, NodeTest
 from haloforge.verify.project.node_members import Files, members_of, package_in
@@ -71,7 +74,7 @@ class Workspaces(NodeTest):
             try:
                 command = runner.command([*own, *for_runners], tree, place, member)
             except ResourceError as error:  # Only this tree's scripts may need the missing runner.
-                raise ProblemFaultError(unrunnable(f"in {member}, {error}")) from None
+                raise UnrunnableTestsError(f"in {member}, {error}") from None
             fields = {
                 "heading": shlex.quote(_HEADING % (runner.name, member)),
                 "member": shlex.quote(f"./{member}"),
@@ -120,10 +123,8 @@ def _chosen_members(options: Sequence[str], tree: Tree) -> dict[str, RunnerComma
     unknown = [member for member in members if member not in tested]
     if unknown or not members:
         which = f"'{unknown[0]}' is not a member" if unknown else "there is no member"
-        raise ProblemFaultError(
-            unrunnable(
-                f"{which} of the workspace whose script 'test' starts {RUNNER_NAMES}; "
-                "correct the test command"
-            )
+        raise UnrunnableTestsError(
+            f"{which} of the workspace whose script 'test' starts {RUNNER_NAMES}; "
+            "correct the test command"
         )
     return {member: tested[member] for member in members}

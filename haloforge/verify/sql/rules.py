@@ -13,9 +13,10 @@ from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import Sequence
 
-from haloforge.errors import AT_FAULT, CONSTANT_RESULT, ProblemFaultError
+from haloforge.errors import ProblemFaultError
 from haloforge.languages import sql_clauses as clauses
 from haloforge.sandbox.process import RunResult
+from haloforge.schema.sample import VerdictCause
 from haloforge.verify.sql.cells import NOTATIONS, Notation, is_used_in, with_numbers
 from haloforge.verify.sql.running import Runner, tables_of
 from haloforge.verify.sql.tables import Ranking, Row, Table, rows_match_rankings
@@ -144,7 +145,11 @@ class Reward(Rule):
             is_constant = real.is_blank
         reads_data = any(not name.startswith(_BUILT_IN_TABLE_PREFIXES) for name in real.reads)
         if is_constant and reads_data:
-            raise ProblemFaultError(CONSTANT_RESULT)
+            raise ProblemFaultError(
+                "reference query returns the same on every variation of its database, so a "
+                "constant would pass",
+                verdict_cause=VerdictCause.CONSTANT_RESULT,
+            )
 
     def difference(self, found: Sequence[Table]) -> str:
         results = [table.rounded() for table in found]
@@ -230,7 +235,7 @@ class ExpectedRows(Rule):
     def __init__(self, rows: Sequence[Sequence[object]], runner: Runner) -> None:
         if not (rows and rows[0]):
             raise ProblemFaultError(
-                f"{AT_FAULT}expected rows are empty, so most wrong queries would pass too; use a "
+                "expected rows are empty, so most wrong queries would pass too; use a "
                 "question whose answer has rows"
             )
         # The base class's constructor is not called, because there is no reference query to run.

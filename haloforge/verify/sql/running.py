@@ -12,7 +12,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from haloforge.errors import AT_FAULT, InfraError, ProblemFaultError
+from haloforge.errors import (
+    InfraError,
+    ProblemFaultError,
+)
 from haloforge.sandbox.limits import MIB, BoxLimits
 from haloforge.sandbox.places import PYTHON
 from haloforge.sandbox.process import RunResult
@@ -96,7 +99,7 @@ class Runner:
         if failed := failure(result):
             _, ending = failed
             reason = result.stderr.decode(errors="replace").strip() or ending
-            raise ProblemFaultError(f"{AT_FAULT}reference query fails: {reason}")
+            raise ProblemFaultError(f"reference query fails: {reason}")
         return result
 
 

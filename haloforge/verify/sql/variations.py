@@ -16,7 +16,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import closing
 from random import Random
 
-from haloforge.errors import AT_FAULT, ProblemFaultError
+from haloforge.errors import ProblemFaultError
 from haloforge.languages.sql_clauses import with_ties_broken
 from haloforge.verify.judges.judgement import failure
 from haloforge.verify.sql.conditions import Conditions
@@ -68,7 +68,7 @@ class Variations:
             self.files = self._choose_variations()
         except sqlite3.Error as error:
             raise ProblemFaultError(
-                f"{AT_FAULT}database is not supported, because no test copies with other rows can "
+                f"database is not supported, because no test copies with other rows can "
                 f"be made from it ({error}); remove the cause from the schema, or leave the "
                 "problem out"
             ) from None
@@ -171,7 +171,7 @@ class Variations:
         if failed := failure(result):
             _, reason = failed
             raise ProblemFaultError(
-                f"{AT_FAULT}reference query did not finish on a test database with random rows: "
+                f"reference query did not finish on a test database with random rows: "
                 f"it {reason}; correct or speed up that query, or leave the problem out"
             )
         tables = [table.rounded() for table in tables_of(result)[1:]]

@@ -257,7 +257,7 @@ def version(row: Toolchain, places: Places = DEFAULT_PLACES) -> str:
         text = output_of([program, *version_command[1:]], environment)
     except ResourceError as error:
         if not row.from_file:
-            raise ResourceError(f"{error}: {_install_advice(row)}") from error
+            raise ResourceError(error.reason, advice=_install_advice(row)) from error
         # The program has no --version option, so a digest of its file identifies it.
         text = f"({digest(Path(program).read_bytes().hex())[:8]})"
     number = re.search(r"\d+\.[\w.]+", text)
@@ -274,12 +274,13 @@ def require(row: Toolchain, places: Places = DEFAULT_PLACES) -> str:
         try:
             paths.append(places.find(program))
         except ResourceError as error:
-            raise ResourceError(f"{row.language}: {error}, or {_install_advice(row)}") from None
+            reason = f"{row.language}: {error}"
+            raise ResourceError(reason, advice=f"or {_install_advice(row)}") from None
         if paths[-1] is None:
             # A user's linter is not part of the toolchain's Debian package.
             is_linter = program in row.check[:1]
             advice = "install it" if is_linter else _install_advice(row)
-            raise ResourceError(f"{row.language} needs {program}: {advice}")
+            raise ResourceError(f"{row.language} needs {program}", advice=advice)
     return str(paths[0])
 
 

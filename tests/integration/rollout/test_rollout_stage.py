@@ -10,6 +10,8 @@ import numpy as np
 import psutil
 import pytest
 import ray
+from haloforge.rollout.stage import Requests, rollout_stage
+from haloforge.schema.sample_blocks import samples_of
 from ray.data import DataContext
 from ray.exceptions import WorkerCrashedError
 
@@ -18,11 +20,9 @@ from haloforge.errors import InfraError
 from haloforge.rollout.dispatch import Dispatch
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.settings import Sampling
-from haloforge.rollout.stage import Requests, rollout_stage
 from haloforge.runtime.sampling.engine_source import generate_and_judge
 from haloforge.runtime.sampling.source import SamplingJob
 from haloforge.schema import Problem, sample_id
-from haloforge.schema.sample_blocks import samples_of
 from haloforge.store.shards import read_judged
 from haloforge.system.placement import Fleet
 from tests.support.blocks import samples_in

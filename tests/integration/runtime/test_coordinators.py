@@ -6,6 +6,7 @@ import psutil
 import pyarrow as pa
 import pytest
 import ray
+from haloforge.schema.sample_blocks import rows_in
 
 from haloforge.config import load_settings
 from haloforge.errors import InfraError
@@ -15,7 +16,6 @@ from haloforge.runtime.sampling import ray_data_pass
 from haloforge.runtime.sampling.engine_source import generate_and_judge
 from haloforge.runtime.sampling.source import SamplingJob
 from haloforge.schema import Problem
-from haloforge.schema.sample_blocks import rows_in
 from haloforge.store.shards import read_judged
 from haloforge.system.placement import Fleet
 from tests.support.fakes.session import FakeSession

@@ -5,6 +5,7 @@ from typing import Any
 
 import numpy as np
 import pytest
+from haloforge.runtime.sampling.judging import ProcessDiedError
 
 from haloforge.data.validate import references
 from haloforge.data.validate.references import _fault, _first, _samples, variant_in
@@ -13,7 +14,6 @@ from haloforge.data.validate.results import Results
 from haloforge.data.validate.rows import Kind, check_row
 from haloforge.data.validate.stage import FACTS
 from haloforge.runtime.sampling import judging
-from haloforge.runtime.sampling.judging import ProcessDiedError
 from haloforge.schema import Problem
 from haloforge.tasks.parsing import parse_problem
 from haloforge.tasks.tested_names import asserts_of, names_called

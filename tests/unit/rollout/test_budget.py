@@ -6,6 +6,9 @@ from types import SimpleNamespace
 
 import pyarrow as pa
 import pytest
+from haloforge.rollout.stage import Requests
+from haloforge.runtime.sampling.judging import DatasetVerifiers
+from haloforge.schema.sample_blocks import judged_block, sample_block, samples_of
 from ray.data._internal.output_buffer import BlockOutputBuffer
 
 from haloforge.config import load_settings
@@ -16,13 +19,10 @@ from haloforge.rollout.budget import Budget, read_budget
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.pool import EnginePool
 from haloforge.rollout.settings import Sampling
-from haloforge.rollout.stage import Requests
 from haloforge.runtime.sampling import ray_data_pass
 from haloforge.runtime.sampling.engine_source import generate_and_judge
-from haloforge.runtime.sampling.judging import DatasetVerifiers
 from haloforge.runtime.sampling.source import SamplingJob
 from haloforge.schema import SAMPLE_SCHEMA, sample_blocks
-from haloforge.schema.sample_blocks import judged_block, sample_block, samples_of
 from haloforge.store.shards import committed_keys
 from tests.support.blocks import judged_in
 from tests.support.builders.raft_runs import Row, problem, stored, tables

@@ -6,9 +6,6 @@ from types import SimpleNamespace
 import numpy as np
 import pyarrow as pa
 import pytest
-
-from haloforge.rollout import stage
-from haloforge.rollout.engine import Prompt
 from haloforge.rollout.stage import (
     CompletedRequests,
     RepairRequests,
@@ -16,8 +13,11 @@ from haloforge.rollout.stage import (
     pass_requests,
     rollout,
 )
-from haloforge.schema import SAMPLE_SCHEMA, sample_id
 from haloforge.schema.sample_blocks import sample_block, samples_of
+
+from haloforge.rollout import stage
+from haloforge.rollout.engine import Prompt
+from haloforge.schema import SAMPLE_SCHEMA, sample_id
 from tests.support.fakes.sleeping_engine import pool_of
 
 ASKED = Requests("run", 3, ["a", "b"], 4, [Prompt([1]), Prompt([2])])

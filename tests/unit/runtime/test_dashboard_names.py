@@ -1,7 +1,6 @@
 """The names that stages have in the Ray dashboard."""
 
 import pytest
-
 from haloforge.runtime.sampling.judging import dataset_name
 
 

@@ -1,12 +1,12 @@
 """What was lost to a failure of ours is judged again, also where a process dies meanwhile."""
 
 import pytest
+from haloforge.runtime.sampling.judging import ProcessDiedError
 from ray import cloudpickle
 
 from haloforge.errors import InfraError
 from haloforge.runtime.sampling import judging
 from haloforge.runtime.sampling.committing import judge_again
-from haloforge.runtime.sampling.judging import ProcessDiedError
 from haloforge.schema import Outcome
 from haloforge.store.shards import ShardWriter, read_judged
 from tests.support.builders.raft_runs import Row, stored, write_cycle

@@ -3,6 +3,7 @@
 from types import SimpleNamespace
 
 import pytest
+from haloforge.runtime.sampling.judging import DatasetVerifiers
 
 from haloforge.config import load_settings
 from haloforge.errors import InfraError
@@ -10,7 +11,6 @@ from haloforge.rollout.settings import sampling_of
 from haloforge.runtime import prompts
 from haloforge.runtime.sampling import committing, ray_data_pass, repairs
 from haloforge.runtime.sampling.engine_source import generate_and_judge
-from haloforge.runtime.sampling.judging import DatasetVerifiers
 from haloforge.runtime.sampling.source import SamplingJob
 from haloforge.schema import Outcome
 from haloforge.store.repairs import REPAIRS, attempt_folder, read_repairs

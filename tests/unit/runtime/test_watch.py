@@ -5,9 +5,9 @@ import time
 from unittest.mock import MagicMock
 
 import pytest
+from haloforge.runtime.sampling.judging import ProcessDiedError
 
 from haloforge.runtime.sampling import judging, node_watch
-from haloforge.runtime.sampling.judging import ProcessDiedError
 
 
 class Execution(threading.Thread):

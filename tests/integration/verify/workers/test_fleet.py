@@ -8,18 +8,18 @@ import time
 
 import pytest
 import ray
+from haloforge.schema.sample_blocks import SAMPLES, sample_block
+from haloforge.verify.workers.stage import PATIENCE_S, verify_stage
+from haloforge.verify.workers.stored import STORED_SCHEMA, StoredSamples
 from ray.data import DataContext
 
 from haloforge.config import load_settings
 from haloforge.errors import ResourceError
 from haloforge.runtime.session import Session
 from haloforge.schema import SAMPLE_SCHEMA, Outcome, Problem, Test, Verdict
-from haloforge.schema.sample_blocks import SAMPLES, sample_block
 from haloforge.system.placement import Fleet
 from haloforge.system.ray_internals import state
 from haloforge.verify.settings import VerifySettings
-from haloforge.verify.workers.stage import PATIENCE_S, verify_stage
-from haloforge.verify.workers.stored import STORED_SCHEMA, StoredSamples
 from tests.support.blocks import judged_in
 from tests.support.fleets import judge, scripted
 from tests.support.processes import wait_until

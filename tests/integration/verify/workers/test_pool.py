@@ -2,12 +2,12 @@
 
 import pytest
 import ray
+from haloforge.schema.sample_blocks import rows_in, sample_block, tables_of
+from haloforge.verify.workers.stored import STORED_SCHEMA
 
 from haloforge.schema import Problem
-from haloforge.schema.sample_blocks import rows_in, sample_block, tables_of
 from haloforge.system.placement import Fleet
 from haloforge.verify.workers import pool as staying
-from haloforge.verify.workers.stored import STORED_SCHEMA
 from tests.support.fleets import scripted
 from tests.support.trained import wait_for_free_cpus
 

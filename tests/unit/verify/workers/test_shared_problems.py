@@ -2,8 +2,9 @@
 
 import pickle
 
-from haloforge.schema import Problem, Test
 from haloforge.verify.workers.problems import SharedProblems
+
+from haloforge.schema import Problem, Test
 
 
 def test_their_tests_are_passed_on_without_a_copy():
