@@ -38,6 +38,7 @@ from haloforge.benchmark.served import (
 )
 from haloforge.config import Settings, save_settings
 from haloforge.console.names import at_fault, plural, seen_in_training
+from haloforge.console.progress import Report
 from haloforge.episodes.kinds import with_episode_prompt
 from haloforge.errors import InputError
 from haloforge.model.bases import BUNDLED, BUNDLED_HUB_ID
@@ -114,15 +115,15 @@ def benchmark(
         settings = with_server_defaults(given, policy, sampling, stored)
     identity, noted = _identity(session, policy, settings, measured, sampling)
     title = f"benchmark {displayed_location(policy.name)}"
-    _report_problems(session, policy, settings, measured, title)
-    trained = _left_out_as_trained(session, policy, measured, title)
+    _report_problems(session.report, policy, settings, measured, title)
+    trained = _left_out_as_trained(session.settings, session.report, policy, measured, title)
     if settings.generate.answer_tokens != given.generate.answer_tokens:
         limit = settings.generate.answer_tokens
         session.report.say(f"{title}: this service's models may reason, and get {limit} tokens")
     if not is_served and (fresh or not stored_identity(output)):
         # Before a new run begins, check that the prompts fit into the model's context.
         lengths = prompt_lengths(session, policy, problems)
-        require_context(session, policy, lengths, sampling, has_begun=False)
+        require_context(session.settings, policy, lengths, sampling, has_begun=False)
         require_sql_prompts_as_trained(policy, problems, settings.sql)
     check_judges(session, problems)
     run_id = open_run(output, identity, fresh, noted)
@@ -143,7 +144,7 @@ def benchmark(
                 title=title,
             )
             _sample_and_judge(session, job, settings)
-        result = _score_and_export(session, job, settings, measured, identity["system"])
+        result = _score_and_export(session.report, job, settings, measured, identity["system"])
         result = leaving_out(result, faults=(), trained=trained)
         if result.at_fault:
             session.report.say(f"{title}: left out of all measures: {at_fault(result.at_fault)}")
@@ -200,17 +201,17 @@ def _identity(
 
 
 def _report_problems(
-    session: Session, policy: Policy, settings: Settings, measured: Measured, title: str
+    report: Report, policy: Policy, settings: Settings, measured: Measured, title: str
 ) -> None:
     """Reports which problems are measured, and warns if they do not suit the policy."""
     problems, excluded, suite = measured
     if excluded:
-        session.report.say(
+        report.say(
             f"{title}: {plural(excluded, 'problem')} left out, as listed in "
             f"{settings.benchmark.exclude}"
         )
     if suite:
-        session.report.say(
+        report.say(
             f"{title}: {suite['title']} ({suite['version']}; {suite['licence']}), "
             f"{plural(len(problems), 'problem')}, prompt style {suite['prompt_style']}, protocol "
             f"{settings.benchmark.protocol}"
@@ -233,7 +234,7 @@ def _sample_and_judge(session: Session, job: SamplingJob, settings: Settings) ->
 
 
 def _score_and_export(
-    session: Session, job: SamplingJob, settings: Settings, measured: Measured, system: str | None
+    report: Report, job: SamplingJob, settings: Settings, measured: Measured, system: str | None
 ) -> Result:
     """Computes the result of the job's stored samples, and exports them for other tools."""
     output = job.folder
@@ -248,7 +249,7 @@ def _score_and_export(
     export_patches(output, problems, judged, result.model)
     if job.sampling.episodes and (counts := episode_counts(sample_shards(output))):
         export_episodes(output, judged)
-        session.report.say(f"{job.title}: {counts}")
+        report.say(f"{job.title}: {counts}")
         result = result.model_copy(update={"episodes": counts})
     if isinstance(job.policy, ServedPolicy):
         requested = as_requested(result.settings, settings.generate)
@@ -270,12 +271,12 @@ def _read_repairs(output: Path, attempts: int) -> list[Judged] | None:
     return [row for folder in folders for row in read_judged(folder)]
 
 
-def _trained_problems(session: Session, policy: Policy, problems: Sequence[Problem]) -> list[str]:
+def _trained_problems(settings: Settings, policy: Policy, problems: Sequence[Problem]) -> list[str]:
     """Returns the ids of the problems that the policy was trained on, by their prompts or tasks."""
     known = trained_on(policy.folder or policy.base.path)
     if not len(known):
         return []
-    rollout = session.settings.rollout
+    rollout = settings.rollout
     ids = []
     digests = []
     for problem in problems:
@@ -289,14 +290,14 @@ def _trained_problems(session: Session, policy: Policy, problems: Sequence[Probl
 
 
 def _left_out_as_trained(
-    session: Session, policy: Policy, measured: Measured, title: str
+    settings: Settings, report: Report, policy: Policy, measured: Measured, title: str
 ) -> list[str]:
     """Returns the ids of the problems that the policy was trained on, which do not count.
 
     If no others remain, a suite raises InputError. The user's own problems then all count, since a
     model may be measured on its training set on purpose.
     """
-    trained = _trained_problems(session, policy, measured.problems)
+    trained = _trained_problems(settings, policy, measured.problems)
     if not trained:
         return []
     if len(trained) == len(measured.problems):
@@ -305,12 +306,12 @@ def _left_out_as_trained(
                 f"{title}: the model was trained on all of these problems of "
                 f"{measured.suite['title']}, so it has no fair score on them; use another suite"
             )
-        session.report.warn(
+        report.warn(
             f"{title}: warning: the model was trained on all of these problems, so this is its "
             "score on its training set"
         )
         return []
-    session.report.say(f"{title}: left out of all measures: {seen_in_training(trained)}")
+    report.say(f"{title}: left out of all measures: {seen_in_training(trained)}")
     return trained
 
 

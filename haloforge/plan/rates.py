@@ -5,11 +5,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+import yaml
+
 from haloforge.config import Settings
 from haloforge.errors import InputError
 from haloforge.plan.nodes import placement_for
-from haloforge.store.layout import ENVIRONMENT, LOGS, STATISTICS
-from haloforge.store.run import read_record, stored_settings
+from haloforge.store.layout import CONFIG, ENVIRONMENT, LOGS, STATISTICS
+from haloforge.store.run import read_record
 from haloforge.system.placement import Cluster
 
 _ASSUMED_CPUS = 1024  # This CPU count is assumed for a run that did not record its hardware.
@@ -77,7 +79,7 @@ def measured_rates(run: Path, skipped: int = 0) -> dict[str, float]:
     path = run / STATISTICS
     try:
         records = json.loads(path.read_text())[skipped:]
-        config = stored_settings(run)
+        config = yaml.safe_load((run / CONFIG).read_text())
         engines, trainers = _workers(run, config)
         sampled = [r for r in records if r["generated_tokens"] and r["tokens_per_second"]]
         tokens = sum(r["generated_tokens"] for r in sampled)

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Self
 
 from haloforge.config import Settings, save_settings
+from haloforge.console.progress import Report
 from haloforge.errors import InputError
 from haloforge.model.policy import Policy
 from haloforge.raft import curriculum
@@ -89,7 +90,7 @@ class RunContext(Rollouts):
         # The checks come before the run is stored, so that following their advice needs no --fresh.
         inputs = _check_inputs(session, settings, policy, output, fresh)
         identity = _identity(inputs, policy)
-        history = _read_history(session, inputs, output)
+        history = _read_history(session.report, inputs, output)
         if history:
             identity["history"] = history.digest
         if inputs.num_excluded:
@@ -98,10 +99,10 @@ class RunContext(Rollouts):
             identity["weak_problems"] = inputs.num_weak
         if inputs.num_overlong:
             identity["overlong_prompts"] = inputs.num_overlong
-        _report_problems(session, inputs)
+        _report_problems(session.report, inputs)
         # The weights must also stay the same on resuming, but they are not part of the run's id.
         run_id = open_run(output, identity, fresh, {"weights": policy.digest})
-        _store_inputs(session, inputs, history, output)
+        _store_inputs(session.report, inputs, history, output)
         return cls._build(session, inputs, policy, run_id, output)
 
     @classmethod
@@ -239,42 +240,42 @@ def _identity(inputs: _Inputs, policy: Policy) -> Identity:
     return identity
 
 
-def _read_history(session: Session, inputs: _Inputs, output: Path) -> curriculum.History | None:
+def _read_history(report: Report, inputs: _Inputs, output: Path) -> curriculum.History | None:
     """Reads and reports the problems' pass rates from an earlier run, if the setting
     `raft.history` names a source for them."""
     source = inputs.settings.raft.history
     if not source:
         return None
     history = curriculum.read_history(source, inputs.problems, output)
-    session.report.say(
+    report.say(
         f"raft: read {len(history.rates)} pass rates from {source}; ignored {history.changed} "
         f"problems that have changed and {history.unknown} that are not in this run"
     )
     return history
 
 
-def _report_problems(session: Session, inputs: _Inputs) -> None:
+def _report_problems(report: Report, inputs: _Inputs) -> None:
     """Reports how many problems the settings have left out."""
     if inputs.num_excluded:
-        session.report.say(
+        report.say(
             f"raft: {inputs.num_excluded} problems left out, as listed in "
             f"{inputs.settings.raft.exclude}"
         )
     if inputs.num_overlong:
         total = len(inputs.problems) + inputs.num_overlong
-        session.report.say(
+        report.say(
             f"raft: {inputs.num_overlong:,} of {total:,} problems left out, as their prompts are "
             "too long (raft.filter_overlong_prompts)"
         )
 
 
 def _store_inputs(
-    session: Session, inputs: _Inputs, history: curriculum.History | None, output: Path
+    report: Report, inputs: _Inputs, history: curriculum.History | None, output: Path
 ) -> None:
     """Writes the pass rates, the settings and the problems to the run's folder."""
     num_corrupt = curriculum.repair_rates(output)
     if num_corrupt:
-        session.report.say(
+        report.say(
             f"raft: {num_corrupt} pass rates in {output / curriculum.PASS_RATES} cannot be read; "
             "the curriculum ignores them"
         )

@@ -10,6 +10,8 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from haloforge.benchmark.scoring import benchmark_sampling
+from haloforge.config import Settings
+from haloforge.console.progress import Report
 from haloforge.errors import InputError
 from haloforge.model.policy import Policy
 from haloforge.raft.epochs import Epochs
@@ -42,7 +44,9 @@ def fitting_problems(
     filters = settings.raft.filter_overlong_prompts
     # A resumed run checks only the problems that it will still sample. The filter needs all of
     # them, so that it leaves out the same problems as when the run began.
-    checked = _remaining(session, problems, resumed) if resumed and not filters else problems
+    checked = (
+        _remaining(session.settings, problems, resumed) if resumed and not filters else problems
+    )
     lengths = prompt_lengths(session, policy, checked)
     # The engines must also fit the teacher's prompts, which its tokenizer may make longer.
     engine_lengths = lengths
@@ -63,34 +67,41 @@ def fitting_problems(
         # The error message recommends the filter only if some problems would pass it.
         otherwise = _FILTER if fitting else None
         require_context(
-            session, policy, engine_lengths, sampling, has_begun=has_begun, otherwise=otherwise
+            session.settings,
+            policy,
+            engine_lengths,
+            sampling,
+            has_begun=has_begun,
+            otherwise=otherwise,
         )
-        _check_trainable(session, lengths, has_begun)
+        _check_trainable(session.settings, session.report, lengths, has_begun)
     if settings.raft.eval_prompts is not None and resumed is None:
         # The validation prompts are measured with the settings with which they will be evaluated.
         validation = with_protocol(eval_settings(settings))
         held_out = problems_to_measure(validation, session.chats_with(policy)).problems
         lengths = prompt_lengths(session, policy, held_out)
-        require_context(session, policy, lengths, benchmark_sampling(validation), has_begun=False)
+        require_context(
+            session.settings, policy, lengths, benchmark_sampling(validation), has_begun=False
+        )
     return list(problems)
 
 
-def _remaining(session: Session, problems: Sequence[Problem], run: Path) -> list[Problem]:
+def _remaining(settings: Settings, problems: Sequence[Problem], run: Path) -> list[Problem]:
     """Returns the problems that the unfinished cycles of the run in the folder `run` may sample."""
-    settings = session.settings
     epochs = Epochs(problems, settings.raft, settings.seed)
     cycles = range(RunFolder(run).newest() + 1, settings.raft.cycles + 1)
     names = {problem.problem_id for cycle in cycles for problem in epochs.candidates_of(cycle)}
     return [problem for problem in problems if problem.problem_id in names]
 
 
-def _check_trainable(session: Session, lengths: Mapping[str, int], has_begun: bool) -> None:
+def _check_trainable(
+    settings: Settings, report: Report, lengths: Mapping[str, int], has_begun: bool
+) -> None:
     """Raises InputError or warns if some prompts fill `train.max_length`.
 
     Training drops the samples of such prompts, and fails if a cycle has no other samples. A new run
     is refused if that failure is likely. Any other run gets a warning.
     """
-    settings = session.settings
     limit = settings.train.max_length
     overlong = [name for name, length in lengths.items() if length >= limit]
     if not overlong:
@@ -102,7 +113,7 @@ def _check_trainable(session: Session, lengths: Mapping[str, int], has_begun: bo
     some_fit = len(overlong) < len(lengths)
     # With `raft.problems_per_cycle`, a cycle has few problems, and all of them may be too long.
     if has_begun or (some_fit and not settings.raft.problems_per_cycle):
-        session.report.warn(
+        report.warn(
             f"raft: warning: {finding}; to include them, start a new run with a higher "
             "train.max_length"
         )

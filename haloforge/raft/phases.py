@@ -203,7 +203,12 @@ class TrainingCycle:
         chosen = self._run_selection_step(partial(choose_samples, **arguments))
         chosen_ids = chosen.problem_ids(self._problems)
         from_teacher = teacher_rows(
-            run.session, run.teacher, chosen.selection, self._problems, chosen_ids
+            run.session.settings,
+            run.session.report,
+            run.teacher,
+            chosen.selection,
+            self._problems,
+            chosen_ids,
         )
         return self._run_selection_step(partial(chosen.write, from_teacher))
 

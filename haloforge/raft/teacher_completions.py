@@ -17,6 +17,8 @@ from typing import Any
 import numpy as np
 
 from haloforge.client.answer_log import FILE, Answers
+from haloforge.config import Settings
+from haloforge.console.progress import Report
 from haloforge.model.policy import Policy
 from haloforge.raft.compiler_fixes import fixed_samples
 from haloforge.raft.schedule import schedule_of
@@ -179,7 +181,8 @@ class Teacher:
 
 
 def teacher_rows(
-    session: Session,
+    settings: Settings,
+    report: Report,
     teacher: Teacher,
     selection: Selection,
     problems: Sequence[Problem],
@@ -192,7 +195,7 @@ def teacher_rows(
     The teacher is asked for each of `problems` that the policy sampled but did not solve, unless
     its id is in `present`, the set of problems that already have a row to train on.
     """
-    config = session.settings.raft
+    config = settings.raft
     cycle = selection.cycle
     failed = np.flatnonzero((selection.judged > 0) & (selection.solved == 0))
     unsolved = [problems[place] for place in failed if problems[place].problem_id not in present]
@@ -200,17 +203,17 @@ def teacher_rows(
     if config.max_train_samples is not None:
         room = config.max_train_samples - selection.rows
     rows = []
-    if session.settings.verify.compiler_fixes:
+    if settings.verify.compiler_fixes:
         fixed = fixed_samples(teacher.cycle_folder(cycle), unsolved)
         rows += [fixed[problem.problem_id] for problem in unsolved if problem.problem_id in fixed]
         rows = rows[:room]
-        _report(session, cycle, "the compiler's fixes solve", len(rows), len(unsolved))
+        _report(settings, report, cycle, "the compiler's fixes solve", len(rows), len(unsolved))
         unsolved = [problem for problem in unsolved if problem.problem_id not in fixed]
     if teacher.model or config.use_references:
         unsolved = unsolved[: room - len(rows)]
         written = teacher.completions(unsolved, cycle)
         solves = "the teacher solves" if teacher.model else "the references solve"
-        _report(session, cycle, solves, len(written), len(unsolved))
+        _report(settings, report, cycle, solves, len(written), len(unsolved))
         rows += written
     # Readers find the policy's samples by their index, so the teacher's rows get the index -1.
     shared = {"cycle": cycle, "index": -1, "weight": 1.0, "problem_source": config.prompts}
@@ -221,13 +224,15 @@ def teacher_rows(
     ]
 
 
-def _report(session: Session, cycle: int, who_solves: str, solved: int, unsolved: int) -> None:
+def _report(
+    settings: Settings, report: Report, cycle: int, who_solves: str, solved: int, unsolved: int
+) -> None:
     """Reports how many problems were solved. Solving none is a warning, except in short cycles,
     which sample only a batch of the problems."""
     line = f"{who_solves} {solved} of the {unsolved} problems that the policy did not solve"
-    if unsolved and not solved and not schedule_of(session.settings.raft).is_short:
-        session.report.warn(
+    if unsolved and not solved and not schedule_of(settings.raft).is_short:
+        report.warn(
             f"raft cycle {cycle}: warning: {line}, so this cycle has no training samples for them"
         )
     else:
-        session.report.detail(f"raft cycle {cycle}: {line}")
+        report.detail(f"raft cycle {cycle}: {line}")

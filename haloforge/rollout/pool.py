@@ -80,10 +80,8 @@ class EnginePool:
             core_share=placement.core_share,
             short_cycles=placement.short_cycles,
         )
-        engines = [
-            ray.remote(EngineActor).options(**actor_options(rank, settings, placement)).remote(spec)
-            for rank in range(placement.engines)
-        ]
+        ranks = range(placement.engines)
+        engines = [_start_actor(spec, actor_options(rank, settings, placement)) for rank in ranks]
         try:
             facts = _await_start(engines, settings.start_timeout_s)
         except HaloforgeError:
@@ -213,6 +211,10 @@ class EnginePool:
         finally:
             for engine in self._started:
                 ray.kill(engine)
+
+
+def _start_actor(spec: EngineSpec, options: dict[str, Any]) -> ActorHandle:
+    return ray.remote(EngineActor).options(**options).remote(spec)
 
 
 def _await_start(engines: Sequence[ActorHandle], timeout_s: float) -> list[dict[str, Any]]:

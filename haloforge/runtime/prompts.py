@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
+from haloforge.config import Settings
 from haloforge.episodes.kinds import with_episode_prompt
 from haloforge.errors import InputError
 from haloforge.model.adapter import read_info
@@ -28,7 +29,7 @@ def encode_prompts(
     system = policy.system_prompt(session.settings.system)
     reasoning = opened_reasoning(tokenizer)
     verifier = session.settings.verify.verifier
-    for task in _tasks(session, problems):
+    for task in _tasks(session.settings, problems):
         # `start` is text that is prefilled as the beginning of the completion, such as starter
         # code.
         start = task.prompt.completion_start(tokenizer)
@@ -45,9 +46,9 @@ def encode_prompts(
         )
 
 
-def _tasks(session: Session, problems: Iterable[Problem]) -> Iterator[Task]:
+def _tasks(settings: Settings, problems: Iterable[Problem]) -> Iterator[Task]:
     """Yields the problems as tasks. The prompts of episodes get the instructions for tools."""
-    return (Task(with_episode_prompt(each, session.settings.rollout)) for each in problems)
+    return (Task(with_episode_prompt(each, settings.rollout)) for each in problems)
 
 
 def prompt_lengths(session: Session, policy: Policy, problems: Sequence[Problem]) -> dict[str, int]:
@@ -58,12 +59,12 @@ def prompt_lengths(session: Session, policy: Policy, problems: Sequence[Problem]
     system = policy.system_prompt(session.settings.system)
     return {
         task.problem.problem_id: len(task.prompt.token_ids(tokenizer, system))
-        for task in _tasks(session, problems)
+        for task in _tasks(session.settings, problems)
     }
 
 
 def require_context(
-    session: Session,
+    settings: Settings,
     policy: Policy,
     lengths: Mapping[str, int],
     sampling: Sampling,
@@ -78,7 +79,7 @@ def require_context(
     such a change, so the message also mentions `--fresh` if the run `has_begun`. `lengths` has the
     number of tokens in each prompt, by problem id.
     """
-    limit = session.settings.rollout.max_model_len
+    limit = settings.rollout.max_model_len
     max_tokens = sampling.max_total_tokens
     overlong = [name for name, length in lengths.items() if length + max_tokens > limit]
     if not overlong:
@@ -86,7 +87,7 @@ def require_context(
     longest = max(overlong, key=lengths.__getitem__)
     needed = lengths[longest] + max_tokens
     # The advice names the setting that the token limit came from.
-    in_benchmark = session.settings.benchmark.max_tokens == sampling.max_tokens
+    in_benchmark = settings.benchmark.max_tokens == sampling.max_tokens
     advice = otherwise or f"lower {'benchmark' if in_benchmark else 'rollout'}.max_tokens"
     if has_begun:
         advice += " and start again with --fresh"

@@ -14,6 +14,8 @@ from ray import serve
 from ray.serve.exceptions import RayServeException
 from ray.serve.schema import ApplicationStatus, ApplicationStatusOverview
 
+from haloforge.config import Settings
+from haloforge.console.progress import Report
 from haloforge.console.quiet import loggers_to_files
 from haloforge.errors import InfraError, InputError, ResourceError, first_line
 from haloforge.runtime.session import Session
@@ -56,8 +58,8 @@ def run_app(session: Session, detach: bool = False) -> None:
             "server with Ray's `serve shutdown`"
         )
     try:
-        _start(session, app, catalogue)
-        _check_policies(session, catalogue)
+        _start(session.settings, session.report, app, catalogue)
+        _check_policies(session.settings, session.report, catalogue)
         report.say(f"serving at {address} ({'with' if api_key() else 'without'} an API key)")
         report.say(f"models: {', '.join(catalogue.models())}")
         if detach:
@@ -65,7 +67,7 @@ def run_app(session: Session, detach: bool = False) -> None:
             return
         report.say("Ctrl-C ends it")
         try:
-            _watch(session, catalogue)
+            _watch(session.report, catalogue)
         except KeyboardInterrupt:
             report.say("stopping the server; waiting up to a minute for running requests")
             _stop_serving()
@@ -113,10 +115,11 @@ def _listen(session: Session) -> str:
     return f"http://{host}:{port}/v1" + ("" if session.private else " on the cluster's head node")
 
 
-def _start(session: Session, app: serve.Application, catalogue: Catalogue) -> None:
+def _start(
+    settings: Settings, report: Report, app: serve.Application, catalogue: Catalogue
+) -> None:
     """Deploys the application, and waits until all its replicas are running."""
-    replicas = session.settings.serve.min_replicas
-    report = session.report
+    replicas = settings.serve.min_replicas
     bases = ", ".join(catalogue.bases())
     report.say(f"engines: starting {replicas} on {bases} (up to two minutes) ...")
     start = last_report = time.monotonic()
@@ -131,7 +134,7 @@ def _start(session: Session, app: serve.Application, catalogue: Catalogue) -> No
     while (current := _application_status()).status != ApplicationStatus.RUNNING:
         now = time.monotonic()
         failed = current.status in (ApplicationStatus.DEPLOY_FAILED, ApplicationStatus.UNHEALTHY)
-        if failed or now - start > session.settings.rollout.start_timeout_s:
+        if failed or now - start > settings.rollout.start_timeout_s:
             reason = _failure_reason(current)
             advice = "; lower rollout.kv_cache_gb or rollout.max_model_len"
             raise ResourceError(
@@ -145,7 +148,7 @@ def _start(session: Session, app: serve.Application, catalogue: Catalogue) -> No
     report.say(f"engines: ready after {time.monotonic() - start:.0f} s")
 
 
-def _check_policies(session: Session, catalogue: Catalogue) -> None:
+def _check_policies(settings: Settings, report: Report, catalogue: Catalogue) -> None:
     """Checks that the engines really apply the trained weights of the models that the user named.
 
     An engine must reproduce the log-probabilities that the trainer stored for a short text, the
@@ -154,14 +157,13 @@ def _check_policies(session: Session, catalogue: Catalogue) -> None:
     Raises InfraError if a model's trained weights have no effect or the wrong effect in the engine.
     Other models are checked by each replica when a request first names them.
     """
-    settings = session.settings
     if not (settings.rollout.check_policy and settings.serve.min_replicas):
         return
     ingress = serve.get_app_handle(APPLICATION)
     try:
         for served in (each for each in catalogue.firsts() if each.policy.probe):
             check = ingress.policy_check.remote(served.name).result()
-            session.report.say(f"{served.name}: policy check: {check}")
+            report.say(f"{served.name}: policy check: {check}")
     except RefusedError as error:
         # Ray wraps an error from a replica, and keeps the original in `cause`.
         raise InfraError(getattr(error, "cause", error).reason) from None
@@ -170,7 +172,7 @@ def _check_policies(session: Session, catalogue: Catalogue) -> None:
         ingress.shutdown()
 
 
-def _watch(session: Session, catalogue: Catalogue) -> None:
+def _watch(report: Report, catalogue: Catalogue) -> None:
     """Reports new models, unusable models and changes of the server's status until interrupted."""
     known = set(catalogue.models())
     faults = dict(catalogue.faults)
@@ -179,16 +181,16 @@ def _watch(session: Session, catalogue: Catalogue) -> None:
         time.sleep(_POLL_S)
         if new := [name for name in catalogue.models() if name not in known]:
             known.update(new)
-            session.report.say(f"models: also {', '.join(new)}")
+            report.say(f"models: also {', '.join(new)}")
         for name, why in catalogue.faults.items():
             if faults.get(name) != why:
-                session.report.say(f"models: cannot serve {name}: {why}")
+                report.say(f"models: cannot serve {name}: {why}")
         faults = dict(catalogue.faults)
         current = _application_status()
         if current.status != status:
             status = current.status
             reason = "" if status == ApplicationStatus.RUNNING else f": {_failure_reason(current)}"
-            session.report.say(f"engines: {status.value.lower().replace('_', ' ')}{reason}")
+            report.say(f"engines: {status.value.lower().replace('_', ' ')}{reason}")
 
 
 def _application_status() -> ApplicationStatusOverview:

@@ -122,11 +122,10 @@ def _stored_lengths(work: Work) -> dict[str, int]:
         # The identity includes the context length only if the run samples multi-turn episodes.
         if sampling.get("episodes"):
             lengths[CONTEXT] = sampling["episodes"]["max_model_len"]
-        elif is_raft:
+        elif is_raft and (stored := stored_settings(folder).get(CONTEXT)):
             # Unlike a benchmark, RAFT must keep its context length, because that length decides
             # which problems are left out.
-            if stored := stored_settings(folder).get(CONTEXT):
-                lengths[CONTEXT] = stored
+            lengths[CONTEXT] = stored
     return lengths
 
 

@@ -21,16 +21,13 @@ from ray.util.scheduling_strategies import PlacementGroupSchedulingStrategy
 
 from haloforge.config import load_settings
 from haloforge.rollout.pool import EnginePool
-from haloforge.runtime.policy_update import update_policy
+from haloforge.runtime.policy_update import PolicyUpdate, train_policy
 from haloforge.runtime.session import Session
 
 CONVERSATION = [{"role": "user", "content": "One?"}, {"role": "assistant", "content": "One."}]
 
 
 class LightEngine:
-    def __init__(self, spec):
-        pass
-
     async def facts(self, *_):
         load = dict.fromkeys(("in_flight", "request_s", "finished", "capacity", "pid"), 0)
         return {"kind": "light", "max_num_seqs": 1, "gpus": gpus(), **load}
@@ -66,10 +63,13 @@ def set_no_policy(pool, policy, set_policy=EnginePool.set_policy):
     return set_policy(pool, SimpleNamespace(name=policy.name))
 
 
+def start_light_actor(spec, options):
+    return ray.remote(LightEngine).options(**options).remote()
+
+
 # The engines get none of our classes, whose import would take a quarter of their start.
-@patch("haloforge.rollout.pool.EngineSpec", lambda *_, **__: None)
+@patch("haloforge.rollout.pool._start_actor", start_light_actor)
 @patch("haloforge.rollout.pool.EnginePool.set_policy", set_no_policy)
-@patch("haloforge.rollout.pool.EngineActor", LightEngine)
 @patch("haloforge.train.pool.TrainerPool.run", place_trainers)
 def run_session(model, config, *assignments):
     settings = load_settings(Path(config), {}, assignments)
@@ -80,11 +80,16 @@ def run_session(model, config, *assignments):
             if command == "train":
                 with TemporaryDirectory() as folder, suppress(PlacedError):
                     target = Path(folder, "adapter")
-                    update_policy(session, policy, [CONVERSATION] * 64, target, training, "sft", "")
+                    rows = [CONVERSATION] * 64
+                    names = {"stage": "sft", "lineage": ""}
+                    update = PolicyUpdate(
+                        policy=policy, rows=rows, target=target, settings=training, **names
+                    )
+                    train_policy(session, update)
                 continue
-            if command == "restart" and session._pool:
-                session._stop_engines(session._pool)
-            facts = session.engines(policy).facts()
+            if command == "restart":
+                session.engines.release()
+            facts = session.engines.load(policy).facts()
             print(json.dumps([engine["gpus"] for engine in facts]), flush=True)
 
 

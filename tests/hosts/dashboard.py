@@ -21,7 +21,7 @@ def main(address, job, folder):
         page.goto(f"{address}/#/jobs/{job}")
         page.get_by_text("Ray Data Overview").click()
         page.get_by_role("row", name="raft cycle 1_").first.locator("svg").first.click()
-        save(page, folder / "job", once="MapBatches(verify)")
+        save(page, folder / "job", once="MapBatches(sample_and_verify)")
         page.goto(f"{address}/#/actors")
         save(page, folder / "actors", once="engine-0")
 

@@ -118,7 +118,11 @@ class ExhaustedMemory:
 def lose(cluster, run, fault, host, role):
     """Applies `fault` to the host of a worker, and returns the line that explains the loss."""
     host = cluster.network[host]
-    title = {"engine": "ray::EngineActor", "trainer": "ray::Trainer", "verifier": "ray::MapWorker"}
+    title = {
+        "engine": "ray::EngineActor",
+        "trainer": "ray::Trainer",
+        "verifier": "ray::VerifierActor",
+    }
     began = time.time()
     fault.begin(host, title[role])
     line = run.job.line(rf"{LOST}.*{role}-\d", since=began)
@@ -140,7 +144,7 @@ def test_a_fault_during_sampling_and_during_training(cluster, kind):
     sampling = lose(cluster, run, kind(), "gpu1", "engine")
     assert "Unfinished completions are sampled again." in sampling.text
     run.wait_for_checkpoint()
-    assert not cluster.network["verifier"].processes("ray::MapWorker"), "they hold CPUs"
+    assert not cluster.network["verifier"].processes("ray::VerifierActor"), "they hold CPUs"
     training = lose(cluster, run, kind(), "gpu2", "trainer")
     assert "repeats the steps since its last checkpoint" in training.text
     assert "The run waits until the nodes have room for all trainers" in training.text

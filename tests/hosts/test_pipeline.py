@@ -33,7 +33,7 @@ def check_workers(cluster, job):
     for role, hosts, work in (
         ("engine", {"gpu1", "gpu2"}, r"Engine\(sampling from "),
         ("trainer", {"gpu1", "gpu2"}, r"Trainer\(train (sft|raft cycle 1)\)"),
-        ("verifier", {"verifier"}, r"Verifier\((benchmark .*|raft cycle 1)\)"),
+        ("verifier", {"verifier"}, r"Verifier\(judging samples and episodes\)"),
     ):
         workers = [actor for actor in actors if re.fullmatch(rf"{role}-\d", actor["name"])]
         assert {actor["host"] for actor in workers} == hosts
@@ -78,7 +78,7 @@ def test_codeforces_with_a_shared_folder(tmp_path, base_model):
         user = cluster.network["user"]
         user.run("python", "-m", "tests.hosts.dashboard", ADDRESS, job.id, HOME)
         pages = {path.stem: path.read_text() for path in (user.folder / "home").glob("*.txt")}
-        assert "raft cycle 1_" in pages["job"] and "MapBatches(sample)" in pages["job"]
+        assert "raft cycle 1_" in pages["job"] and "MapBatches(sample_and_verify)" in pages["job"]
         assert "sampling from smollm2-135m" in pages["actors"]
         # Now, since Ray marks its own last calls as failed when a job ends.
         assert cluster.failed_tasks_of(job) == []

@@ -41,7 +41,7 @@ def work(folder):
     adapter = None
     with Session(settings) as session:
         policy = session.policy(None)
-        [engine] = session.engines(policy).engines
+        [engine] = session.engines.load(policy).engines
         for number, _ in enumerate(sys.stdin):
             texts = random.integers(100, 40_000, (24, 110)).tolist()
             prompts = [Prompt(text[:24], seed=str(text[0])) for text in texts]

@@ -1,8 +1,7 @@
 """The driver's CPU time for 1,000 samples, against that of the first release.
 
 Each version runs its own `tests.perf.simulation` with the same load: 16 engines, which with their
-proxies keep two cores busy. The release comes from this checkout's history. Today's code runs with
-two coordinators, which the ratio is of, and without any, as it does up to 32 engines.
+tasks keep two cores busy. The release comes from this checkout's history.
 `python -m tests.perf.driver_vs_released [SAMPLES]`, by default 40,000.
 """
 
@@ -36,11 +35,11 @@ runpy.run_module("tests.perf.simulation", run_name="__main__", alter_sys=True)
 """
 
 
-def measured(tree, sampler, samples, *parts):
+def measured(tree, sampler, samples):
     """Seconds of the driver's CPU for 1,000 samples, and samples/s, by the code in `tree`. Its
     simulation calls `sampler`, a module and a function."""
     module, function = sampler
-    load = map(str, (samples, SLOTS, SLOTS, ENGINES, *parts))
+    load = map(str, (samples, SLOTS, SLOTS, ENGINES))
     command = [sys.executable, "-c", TIMED.format(module=module, function=function), "one", *load]
     there = {**os.environ, "PYTHONPATH": str(tree)}
     lines = subprocess.check_output(command, cwd=tree, env=there, text=True).splitlines()
@@ -56,10 +55,9 @@ def main(samples="40000"):
         Path(released, "tests", "__init__.py").touch()
         found = {
             "released": measured(released, ("haloforge.sampling", "sample_and_judge"), samples),
-            "no coordinators": measured(ROOT, SAMPLER, samples),
-            "coordinators": measured(ROOT, SAMPLER, samples, 2),
+            "today": measured(ROOT, SAMPLER, samples),
         }
-    ours, reference = found["coordinators"][0], found["released"][0]
+    ours, reference = found["today"][0], found["released"][0]
     note = "; ".join(
         f"{name}: {cpu:.3f} at {rate} samples/s" for name, (cpu, rate) in found.items()
     )

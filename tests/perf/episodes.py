@@ -95,10 +95,10 @@ def stragglers():
         }
         taken = {}
         with Session(load_settings(None, flags)) as session:
-            session.engines(policy := session.policy(str(make_agent_model(folder / "model"))))
+            session.engines.load(policy := session.policy(str(make_agent_model(folder / "model"))))
             for name in ("Independent", "Lockstep"):
-                session.settings = load_settings(
-                    None, flags, [f"rollout.environment={folder}/slow.py:{name}"]
+                session.use_settings(
+                    load_settings(None, flags, [f"rollout.environment={folder}/slow.py:{name}"])
                 )
                 result = benchmark(session, policy, folder / name)
                 assert result.episodes.end_reasons == {"max_turns": EPISODES}

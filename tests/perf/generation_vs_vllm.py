@@ -38,33 +38,29 @@ def prompts():
 
 def ours():
     """Tokens/s of rollout_stage on engines of our pool, as RAFT uses them."""
-    import numpy as np
-    import ray
-    from haloforge.rollout.stage import Requests, rollout_stage
-
     from haloforge.config import load_settings
     from haloforge.rollout.engine import Prompt
+    from haloforge.rollout.requests import Requests
     from haloforge.rollout.settings import Sampling
     from haloforge.runtime.session import Session
     from haloforge.tasks.chat import render_prompt
-    from tests.support.blocks import samples_in
+    from tests.support.streams import generated
 
     sampling = Sampling(
         temperature=TEMPERATURE, top_p=1.0, max_tokens=MAX_TOKENS, stop_at_fence=False
     )
     with Session(load_settings(None, ENGINE)) as session:
         policy = session.policy(None)
-        pool = session.engines(policy)
+        pool = session.engines.load(policy)
         tokenizer = session.tokenizer(policy.base)
         conversations = prompts()
 
         def run(count):
             chosen = [Prompt(render_prompt(tokenizer, c)) for c in conversations[:count]]
             names = [f"p{number}" for number in range(len(chosen))]
-            requests = ray.put(Requests("perf", 0, names, 1, chosen))
+            requests = Requests("perf", 0, names, 1, chosen)
             began = time.monotonic()
-            stage = rollout_stage(np.arange(len(chosen)), pool, requests, sampling)
-            tokens = sum(row["num_tokens"] for row in samples_in(stage))
+            tokens = sum(row["num_tokens"] for row in generated(pool, requests, sampling))
             return tokens / (time.monotonic() - began)
 
         run(16)

@@ -47,11 +47,12 @@ def measured(settings, output):
     # A session divides the cores once, and raft.overlap has a say in that.
     for _, (first, *others) in groupby(settings, lambda name: settings[name].raft.overlap):
         with Session(settings[first]) as session:
-            base, session.settings = session.policy(None), settings[START]
+            base = session.policy(None)
+            session.use_settings(settings[START])
             start = sft(session, base, output / START)
             for name in (first, *others):
                 session.settings, last = settings[name], start
-                session.engines(start)  # their start is no part of a variant's seconds
+                session.engines.load(start)  # their start is no part of a variant's seconds
                 if name != START:
                     last = clock.time(name, partial(raft, session, start, output / name))
                 results[name] = benchmark(session, last, output / "benchmark" / name)

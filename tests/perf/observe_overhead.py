@@ -30,8 +30,9 @@ from haloforge.runtime.sampling.engine_source import generate_and_judge
 from haloforge.runtime.sampling.source import SamplingJob
 from haloforge.schema import Problem
 from haloforge.system.placement import Fleet
+from haloforge.verify.workers.pool import Verifiers
 from tests.perf.measuring import local_ray
-from tests.perf.simulation import ReplayEngine, delay_verdicts
+from tests.perf.simulation import ReplayEngine, delay_verifiers
 from tests.support.fakes.session import FakeSession
 from tests.support.fakes.sleeping_engine import pool_of
 
@@ -45,7 +46,8 @@ def simulated_pool():
     ray.data.DataContext.get_current().print_on_execution_start = False
     engine = ray.remote(ReplayEngine).options(num_cpus=0, max_concurrency=10_000)
     engine_source._prompts = lambda *_: [Prompt([1])] * _PROBLEMS
-    delay_verdicts(_SLOTS)
+    verifiers = delay_verifiers(_SLOTS)
+    Verifiers.start = lambda *_: verifiers
     return pool_of([engine.remote() for _ in range(_ENGINES)], int(_SLOTS / _ENGINES / 1.5))
 
 

@@ -160,7 +160,7 @@ def simulate(folder, gpus, max_staleness, cycles, speed=1):
         actor.remote(EngineSpec(run.start.base, settings.rollout, ()), speed) for _ in range(gpus)
     ]
     facts = [{"kind": "simulated", "max_num_seqs": SEQUENCES, "cache_tokens": CACHE_TOKENS}]
-    pool = EnginePool(engines, facts, run.start, settings.rollout, seconds=0)
+    pool = EnginePool(engines, facts, EngineSpec(run.start.base, settings.rollout, ()), seconds=0)
     ends = []
     tokens = []
 

@@ -18,16 +18,13 @@ import time
 from dataclasses import replace
 from pathlib import Path
 
-import numpy as np
 import psutil
-import ray
-from haloforge.rollout.stage import Requests, rollout_stage
-from haloforge.runtime.sampling.judging import judged_rows
-from haloforge.verify.workers.stored import StoredSamples
 
 from haloforge.config import load_settings
 from haloforge.rollout.engine import Prompt
+from haloforge.rollout.requests import Requests
 from haloforge.rollout.settings import Sampling
+from haloforge.runtime.sampling.committing import judge_each
 from haloforge.runtime.sampling.engine_source import generate_and_judge
 from haloforge.runtime.sampling.source import SamplingJob
 from haloforge.runtime.session import Session
@@ -36,7 +33,7 @@ from haloforge.tasks.chat import render_prompt
 from haloforge.tasks.problems import answer_start, read_problems
 from tests.perf.generation_vs_vllm import ENGINE
 from tests.perf.measuring import apart, spread
-from tests.support.blocks import samples_in
+from tests.support.streams import generated
 
 MODULE = "tests.perf.raft_overlap"
 SAMPLES = 2
@@ -64,23 +61,20 @@ def together(session, policy, problems, folder):
 
 def verification(session, problems, folder):
     """Seconds to judge and commit again all samples of `folder` but the first."""
-    samples = {row.sample["sample_id"]: row.sample for row in read_judged(folder)}
-    by_id = ray.put({problem.problem_id: problem for problem in problems})
-    stored = StoredSamples(lambda: samples.values(), session.fleet.max_actors)
+    samples = [row.sample for row in read_judged(folder)]
+    by_id = {problem.problem_id: problem for problem in problems}
     settings = session.settings.verify
     began = 0.0
     with ShardWriter(folder.with_name(f"{folder.name}-again")) as shards:
-        judged = judged_rows(settings, session.fleet, stored.dataset(), by_id, "verification")
-        for row, verdict in judged:
+        for each in judge_each(session, "verification", settings, by_id, samples, len(samples)):
             began = began or time.monotonic()
-            stored.judged()
-            shards.add(samples[row["sample_id"]], verdict)
+            shards.add(each.sample, each.verdict)
     return time.monotonic() - began
 
 
 def generation(session, policy, problems):
     """Tokens/s of the engine with nothing to be judged."""
-    pool = session.engines(policy)
+    pool = session.engines.load(policy)
     tokenizer = session.tokenizer(policy.base)
     began = time.monotonic()
     prompts = []
@@ -89,8 +83,7 @@ def generation(session, policy, problems):
         prompts.append(Prompt(render_prompt(tokenizer, problem.turns(), start), start))
     names = [problem.problem_id for problem in problems]
     requests = Requests("alone", 0, names, SAMPLES, prompts)
-    stage = rollout_stage(np.arange(len(requests)), pool, ray.put(requests), SAMPLING)
-    tokens = sum(row["num_tokens"] for row in samples_in(stage))
+    tokens = sum(row["num_tokens"] for row in generated(pool, requests, SAMPLING))
     return tokens / (time.monotonic() - began)
 
 
@@ -105,7 +98,7 @@ def one_round(count):
     os.sched_setaffinity(0, {ENGINE_CORE})  # for the engine, which takes what it may use; see below
     with Session(load_settings(None, settings)) as session, tempfile.TemporaryDirectory() as parent:
         policy = session.policy(None)
-        pool = session.engines(policy)
+        pool = session.engines.load(policy)
         bind(psutil.Process(), OTHER_CORE)
         for facts in pool.facts():
             bind(psutil.Process(facts["pid"]), ENGINE_CORE)

@@ -96,7 +96,7 @@ def ours(count, folder):
     with TimedSession(load_settings(None, {**SETTINGS, "raft.prompts": str(prompts)})) as session:
         session.report = Clock()
         policy = session.policy(None)
-        session.engines(policy)
+        session.engines.load(policy)
         seconds.clear()
         began = time.monotonic()
         raft(session, policy, output)

@@ -4,15 +4,15 @@ Two parts are replaced, and named as what they are: `ReplayEngine` gives recorde
 the time that a GPU's engine would take for so many tokens, and `DelayVerifier` gives recorded
 verdicts after the time that the slowest of a group took. Both are asynchronous, hundreds of slots
 in a few actors.
-All between is the real thing: Ray Data, the proxies, groups, shards, commits, selection. Nothing is
+All between is the real thing: Ray Data, its tasks, batches, shards, commits, selection. Nothing is
 trained.
 
     python -m tests.perf.simulation record RUN    # of a real run's folder of samples, once
     python -m tests.perf.simulation slots         # throughput over slots
     python -m tests.perf.simulation samples       # memory and seconds from 10,000 to 1,000,000
-    python -m tests.perf.simulation engines       # throughput over engines, each with its proxy
+    python -m tests.perf.simulation engines       # throughput over engines, each with its task
     python -m tests.perf.simulation pressure      # verifiers with a hundredth of the engines' slots
-    python -m tests.perf.simulation committing    # the driver alone, where coordinators do the rest
+    python -m tests.perf.simulation committing    # the driver alone, where the tasks do the rest
     python -m tests.perf.simulation nodes 16      # how busy 16 nodes of 8 GPUs are
     python -m tests.perf.simulation nodes 16 1e6  # the same in a cycle of so many samples
 
@@ -21,7 +21,7 @@ Each prints a table.
 `nodes` takes what `halo-forge plan` chooses for a 7B model on nodes of 8 GPUs of 80 GB and 96 CPUs,
 and simulates a small part of it: engines, verifiers and the length of a pass have the same
 proportions and the same speed, so that the start of a pass and waiting for its last answers cost
-what they cost there. Where the nodes have coordinators, the part has two. It assumes that
+what they cost there. Where the nodes have several teams, the part has two. It assumes that
 - an engine writes as many tokens/s as its data sheet says (`haloforge/plan/datasheet.py`);
 - answers have 400 tokens on average, with the spread of the recorded ones;
 - a core judges five C++ programs a second, one after the other of a group;
@@ -47,20 +47,20 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 import ray
 import ray.data
-from haloforge.schema.sample_blocks import judged_block, samples_of
 
 from haloforge.config import load_settings
 from haloforge.plan.fit import plan
 from haloforge.raft.select import select
-from haloforge.rollout import stage
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.settings import Sampling
-from haloforge.runtime.sampling import engine_source, judging, ray_data_pass
+from haloforge.runtime.sampling import dataset, engine_source
 from haloforge.runtime.sampling.engine_source import generate_and_judge
 from haloforge.runtime.sampling.source import SamplingJob
 from haloforge.schema import SAMPLE_SCHEMA, VERDICT_SCHEMA, Problem, digest
 from haloforge.store.shards import read_judged
 from haloforge.system.placement import Fleet
+from haloforge.verify.workers.actor import Batch
+from haloforge.verify.workers.queue import Result, Work
 from tests.support.fakes.session import FakeSession
 from tests.support.fakes.sleeping_engine import SleepingEngine
 from tests.support.isolation import isolated
@@ -110,9 +110,10 @@ class DelayVerifier:
         self._verdicts = {row["completion"]: json.loads(row["verdict"]) for row in rows}
         self._actor, self._busy_s = ray.get_runtime_context().get_actor_id(), 0.0
 
-    async def __call__(self, block):
-        samples = samples_of(block)
-        verdicts = [self._verdict(row) for row in samples.to_pylist()]
+    async def prepare(self, assignment, problems): ...
+
+    async def verify(self, assignment, jobs):
+        verdicts = [self._verdict(job.sample) for job in jobs]
         if self._cores is None:
             seconds = max(each["compile_ms"] + each["run_ms"] for each in verdicts) / 1000
             await asyncio.sleep(seconds)
@@ -121,8 +122,8 @@ class DelayVerifier:
             async with self._cores:
                 await asyncio.sleep(seconds)
         self._busy_s += seconds
-        told = {"actor": self._actor, "process": os.getpid(), "busy_s": self._busy_s}
-        yield judged_block(samples, verdicts, {**told, "cache_hits": 0})
+        work = Work(self._actor, os.getpid(), self._busy_s, 0)
+        return Batch([*map(Result, verdicts)], seconds, work)
 
     def _verdict(self, sample):
         names = {name: sample[name] for name in ("sample_id", "problem_id")}
@@ -141,42 +142,26 @@ def record(run):
     print(f"{len(rows)} samples of {run} kept in {RECORDED.name}")
 
 
-def delay_verdicts(slots, cores=None, parts=1):
-    """Puts `DelayVerifier` in the place of `verify_stage`, here and in so many `parts` of a pass,
-    which have a coordinator each where they are several."""
-    actors, groups_per_s = max(1, _VERIFIERS // parts), stage._BLOCKS_PER_S
-    each = max(1, slots // parts // actors)
-
-    def delayed(samples, *_):
-        return samples.map_batches(
-            DelayVerifier,
-            fn_constructor_args=(cores and max(1, cores // parts // actors),),
-            batch_size=None,
-            batch_format="pyarrow",
-            num_cpus=0.01,
-            compute=ray.data.ActorPoolStrategy(size=actors, max_tasks_in_flight_per_actor=each),
-            max_concurrency=each,
-        )
-
-    def coordinate(part):
-        judging.verify_stage, stage._BLOCKS_PER_S = delayed, groups_per_s
-        yield from ray_data_pass.coordinate(part)  # the real one, in a process of its own
-
-    judging.verify_stage, ray_data_pass.coordinate = delayed, coordinate
+def delay_verifiers(slots, cores=None):
+    """Starts `DelayVerifier` actors, which together hold so many batches."""
+    dataset.IN_FLIGHT = max(1, slots // _VERIFIERS)
+    verifier = ray.remote(DelayVerifier).options(num_cpus=0, max_concurrency=10_000)
+    actors = [verifier.remote(cores and max(1, cores // _VERIFIERS)) for _ in range(_VERIFIERS)]
+    ray.get([actor.prepare.remote(None, None) for actor in actors])
+    return actors
 
 
 def simulate(
     samples, slots, verifying, engines=_ENGINES, parts=1, running=None, slowness=1.0, cores=None
 ):
     """One cycle of so many samples, `slots` of them under way in engines and `verifying` groups in
-    verifiers, in so many `parts`: samples/s of sampling, judging and committing together, seconds
-    of selection, and the driver's memory in MiB, at its most while samples flow and before. Of the
-    answers under way each engine writes `running` at once."""
+    verifiers, in so many teams (`parts`): samples/s of sampling, judging and committing together,
+    seconds of selection, and the driver's memory in MiB, at its most while samples flow and before.
+    Of the answers under way each engine writes `running` at once."""
     from tests.support.fakes.sleeping_engine import pool_of
 
     settings = load_settings(None, {"raft.keep_top_percent": 0.5})
-    ray_data_pass.ENGINES = engines // parts
-    delay_verdicts(verifying, cores, parts)
+    dataset._TEAM_ENGINES = engines // parts
     ray.init("local", include_dashboard=False, log_to_driver=False, num_cpus=2)
     ray.data.DataContext.get_current().enable_progress_bars = False
     ray.data.DataContext.get_current().print_on_execution_start = False
@@ -187,9 +172,10 @@ def simulate(
     problems = [Problem(problem_id=f"p{n}", prompt="?", language="cpp") for n in range(_PROBLEMS)]
     session = FakeSession(
         settings=settings,
-        fleet=Fleet(parts, parts, 0.1),
         engines=lambda _: pool,
     )
+    verifiers = delay_verifiers(verifying, cores)
+    session.verifiers.start = lambda count: verifiers
     engine_source._prompts = lambda *_: [Prompt([1])] * len(problems)
     shape = Sampling(temperature=0.7, top_p=1.0, max_tokens=256, stop_at_fence=True)
     samples -= samples % len(problems)
@@ -224,7 +210,7 @@ def simulate(
         "slots": slots,
         "verifying": verifying,
         "engines": engines,
-        "coordinators": parts if parts > 1 else 0,
+        "teams": parts,
         "samples/s": round(samples / seconds, 1),
         "seconds": round(seconds, 1),
         "engines busy": running and round(written / seconds / running / engines, 3),
@@ -238,7 +224,7 @@ def simulate(
 
 
 def committing(samples=40 * 4096, tokens=_ANSWER_TOKENS):
-    """The driver's seconds of CPU for 1,000 samples with their tokens, as coordinators hand them
+    """The driver's seconds of CPU for 1,000 samples with their tokens, as tasks hand them
     on: counted, reported and committed. Receiving them is no part of it."""
     from tests.support.fakes.sleeping_engine import pool_of
 
@@ -252,7 +238,7 @@ def committing(samples=40 * 4096, tokens=_ANSWER_TOKENS):
     table = pa.Table.from_pylist(texts, schema=SAMPLE_SCHEMA)
     making = 0.0
 
-    def judged(asked, worked, stop):
+    def blocks(asked):
         nonlocal making
         for begin in range(0, samples, 4096):
             began = time.process_time()
@@ -265,18 +251,21 @@ def committing(samples=40 * 4096, tokens=_ANSWER_TOKENS):
             for name in ("sample_id", "problem_id"):
                 place = VERDICT_SCHEMA.get_field_index(name)
                 found = found.set_column(place, name, columns[name])
+            block = dataset.Block(part, found.to_pylist(), [])
             making += time.process_time() - began
-            yield part, found
+            yield block
 
     problems = [Problem(problem_id=f"p{n}", prompt="?", language="cpp") for n in range(4096)]
     engine_source._prompts = lambda *_: [Prompt([1])] * len(problems)
-    ray_data_pass.SamplingPass.judged = judged
+    dataset.SamplingPass.blocks = blocks
+    dataset._MIN_PASS_REQUESTS = samples
     engine_source.EngineWatch.check = lambda watch: None
     session = FakeSession(
         settings=load_settings(None, {}),
         fleet=Fleet(1, 1, 0.1),
         engines=lambda _: pool_of([None]),
     )
+    session.verifiers.start = lambda count: []
     shape = Sampling(temperature=0.7, top_p=1.0, max_tokens=tokens, stop_at_fence=True)
     with tempfile.TemporaryDirectory() as folder:
         began = time.process_time()
@@ -308,13 +297,12 @@ def nodes(number, cycle=None):
     slots = int(1.5 * found.memory.max_num_seqs * found.placement.engines * part)
     recorded = float(pq.read_table(RECORDED)["num_tokens"].to_numpy().mean())
     slowness = _ANSWER_TOKENS / recorded * _TOKENS_PER_S / (found.rates.engine / at_once)
-    there = -(-found.placement.engines // ray_data_pass.ENGINES)
-    engines, parts = 4, min(2, there)
-    # Groups as large as there: each proxy stands for many.
-    stage._BLOCKS_PER_S *= part * there / parts
-    judging.PASS_ROWS = 1
+    engines = 4
+    parts = 1 if found.placement.engines <= dataset._TEAM_ENGINES else 2
+    dataset._BLOCKS_PER_S *= engines / found.placement.engines  # Blocks are as rare as there.
+    dataset._MIN_PASS_REQUESTS = 1
     cores = max(1, round(found.fleet.max_actors * part))
-    samples = int(round(cycle * part, -3)) if cycle else stage._WINDOWS_PER_PASS * slots
+    samples = int(round(cycle * part, -3)) if cycle else dataset._WINDOWS_PER_PASS * slots
     options = {"running": _RUNNING // engines, "slowness": slowness, "cores": cores}
     told = simulate(samples, slots, 8 * cores, engines, parts, **options)
     rate = found.rates.engine * found.placement.engines / _ANSWER_TOKENS * told["engines busy"]

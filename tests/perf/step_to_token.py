@@ -50,7 +50,9 @@ def run(config, output):
     with Session(load_settings(Path(config))) as session:
         raft(session, session.policy(None), Path(output))
         policies = (session.policy(f"{output}/cycle_{n}_final") for n in range(1, CYCLES))
-        times = zip(map(session.first_token_at, policies), stamps.read_text().split(), strict=False)
+        times = zip(
+            map(session.engines.first_token_at, policies), stamps.read_text().split(), strict=False
+        )
         seconds = [token - float(step) for token, step in times]
         state = get_state_from_address(ray.get_runtime_context().gcs_address)
         spilled = get_memory_info_reply(state).store_stats.spilled_bytes_total

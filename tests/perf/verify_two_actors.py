@@ -14,12 +14,10 @@ import time
 from pathlib import Path
 
 import psutil
-import ray
-from haloforge.runtime.sampling.judging import judged_rows
-from haloforge.verify.workers.stored import StoredSamples
 
 from haloforge.config import load_settings
 from haloforge.errors import InfraError
+from haloforge.runtime.sampling.committing import judge_each
 from haloforge.runtime.session import Session
 from tests.perf.measuring import Pace, apart, spread, tell
 from tests.perf.verify_cpp_vs_naive import TESTS, references
@@ -29,7 +27,7 @@ CORES = sorted(os.sched_getaffinity(0))[:2]
 TWO, ONE, ONE_AND_RAY = "two", "one", "one, and Ray beside it"
 SIDES = {TWO: (CORES, CORES), ONE: (CORES[:1], CORES[:1]), ONE_AND_RAY: (CORES[:1], CORES)}
 """The cores of the actors, and of all else."""
-ACTOR = "MapBatches(verify)"  # in the name that Ray gives the process of one
+ACTOR = "ray::VerifierActor"  # in the name that Ray gives the process of one
 
 
 def main(programs=PROGRAMS):
@@ -42,8 +40,8 @@ def main(programs=PROGRAMS):
         print(f"  {side}: {rates[side][-1]:.2f} verdicts/s", file=sys.stderr, flush=True)
     best = {side: max(found) for side, found in rates.items()}
     note = (
-        f"{programs} bundled C++ references with {TESTS} tests for each actor, no cache, through "
-        "Ray Data, from the moment when all actors are at work to the last verdict; over one actor "
+        f"{programs} bundled C++ references with {TESTS} tests for each actor, no cache, "
+        "from the moment when all actors are at work to the last verdict; over one actor "
         f"with Ray on the other core {best[TWO] / best[ONE_AND_RAY]:.2f}"
     )
     pace = Pace(best[TWO], best[ONE], f"the better of two runs each, all: {rates}")
@@ -63,11 +61,8 @@ def measured(side, programs):
     settings = load_settings(None, {"verify.actors": len(cores), "verify.cache": False})
     bound, times = False, list[float]()
     with Session(settings) as session:
-        samples = StoredSamples(lambda: rows, len(cores))
-        data, known = samples.dataset(), ray.put(problems)
-        stage = judged_rows(settings.verify, session.fleet, data, known, "verify")
-        for _, verdict in stage:
-            samples.judged()
+        for each in judge_each(session, "verify", settings.verify, problems, rows, len(rows)):
+            verdict = each.verdict
             if verdict["outcome"] != "passed":
                 raise InfraError(f"{verdict['sample_id']}: {verdict['outcome']}")
             if bound:

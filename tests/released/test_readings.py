@@ -1,150 +1,125 @@
-"""Files that are read differently today still give the runs of ff6980c5 their problems and
-conversations. The digests were computed with that release."""
+"""A run resumes with the data that it read, even if a later version reads the same file
+differently."""
 
 import json
-from contextlib import nullcontext
-from unittest.mock import MagicMock
+import shlex
 
 import pytest
 
 from haloforge.config import Settings
-from haloforge.errors import InputError
+from haloforge.errors import ChangedDataError, InputError
 from haloforge.schema import digest_of
-from haloforge.stages import pipeline, preflight, sft, study
-from haloforge.tasks import format_5
+from haloforge.stages import preflight
+from haloforge.stages.last_weights import offering_last_weights
+from haloforge.stages.sft import read_inputs
+from haloforge.store.problems_table import write_problems
+from haloforge.store.run import open_run
+from haloforge.tasks import problems, readings, sft
 from haloforge.tasks.benchmark_problems import problems_to_measure
-from haloforge.tasks.problems import choose_problems, prompts_digest, read_problems
+from haloforge.tasks.problems import (
+    prompts_digest,
+    read_problems,
+    store_problems,
+    training_problems,
+    with_notes_as_stored,
+)
+from tests.support.builders.kinds import CASES, row_of
+from tests.support.releases import restore
+from tests.support.runs import jsonl
 
-ASKED = [{"role": "user", "content": "Negate."}]
-ANSWER = {"role": "assistant", "content": "x"}
-TEXTS = {"inputs": ["[1]"], "outputs": ["-1"]}
-TRUTH = {"ground_truth": json.dumps({"functional": "assert neg(Box(1)) == -1"})}
-PROBLEMS = {
-    "calls": {"prompt": "Negate.", "fn_name": "neg", "inputs": [[1]], "outputs": [-1]},
-    "func_name": {"question": "Negate.", "func_name": "neg", "class_name": "A", **TEXTS},
-    "func_name inside": {"prompt": "Negate.", "tests": {"func_name": "neg", **TEXTS}},
-    "func_name beside": {"prompt": "Negate.", "func_name": "neg", "tests": TEXTS},
-    "list": {"prompt": "Write f(a, b).", "fn_name": "f", "inputs": ["[1, 2]"], "outputs": ["3"]},
-    "prefix": {"prompt": ASKED, "reward_model": TRUTH, "extra_info": {"prefix": "class Box: ..."}},
-    "placeholder": {"prompt": "-", "tests": TEXTS},
-    "ground_truth": {"messages": ASKED, "ground_truth": ["assert neg(1) == -1"]},
-    "pair": {"question": "Negate.", "solution": "x", "input_output": TEXTS},
-    "refused today": {"prompt": "Negate.", "checks": ["assert neg(1) == -1"]},
-    "names": {"messages": [*ASKED, ANSWER], "test_code": "assert isinstance(f(None), List)"},
-}
-CONVERSATIONS = [
-    {"messages": [*ASKED, ANSWER]},
-    {"messages": [{"role": "user", "content": "-"}, ANSWER]},
-    {"prompt": "Go.", "test_code": "assert f(None)", "reference": {"python": "f = str"}},
-]
-DIGESTS = {
-    "calls": "b8e58467f9b39c83",
-    "func_name": "23f16c6de8bd000e",
-    "func_name inside": "23f16c6de8bd000e",
-    "func_name beside": "23f16c6de8bd000e",
-    "list": "b84f158074820f8d",
-    "prefix": "2f0fc96343a9b1cf",
-    "placeholder": "504f3e476501af0c",
-    "ground_truth": "41edd72a4e932a88",
-    "pair": "a80a872c77d31f16",
-    "refused today": "a80a872c77d31f16",
-    "names": "ecde4a2125a7d090",
-}
-SFT_DIGEST = "b0a0394dadc4061b"
-
-
-def written(folder, *rows):
-    path = folder / "rows.jsonl"
-    path.write_text("".join(f"{json.dumps(row)}\n" for row in rows))
-    return str(path)
-
-
-@pytest.mark.parametrize("name", PROBLEMS)
-def test_a_run_gets_the_problems_that_it_began_with(name, tmp_path):
-    source = written(tmp_path, PROBLEMS[name], {"prompt": "Print 1."})
-    choice = Settings().raft.model_copy(update={"prompts": source})
-    resumed = choose_problems(choice, "python", begun=DIGESTS[name]).problems
-    assert prompts_digest(resumed) == DIGESTS[name]
-    if name != "refused today":
-        today = prompts_digest(read_problems(source, "python"))
-        assert today != DIGESTS[name]
-        assert prompts_digest(choose_problems(choice, "python", begun=today).problems) == today
-
-
-def test_sft_gets_the_conversations_that_it_began_with(tmp_path, monkeypatch):
-    settings = Settings(language="python", sft={"data": written(tmp_path, *CONVERSATIONS)})
-    assert digest_of(sft.read_inputs(settings)[0]) != SFT_DIGEST
-    monkeypatch.setattr(sft, "stored_identity", lambda _: {"data": SFT_DIGEST})
-    assert digest_of(sft.inputs_of(settings, tmp_path)[0]) == SFT_DIGEST
-
-
-def test_a_study_accepts_its_stored_results(tmp_path):
-    source = written(tmp_path, PROBLEMS["calls"])
-    settings = Settings(raft={"prompts": source}, benchmark={"prompts": source}, sft={"data": None})
-    with format_5.reading():
-        made_with = study._settings_digest(settings)
-    assert made_with != study._settings_digest(settings)
-    assert study._is_earlier_digest(made_with, settings)
+ROW = {"prompt": "Halve.", "signature": "def half_of(x: float) -> float", "language": "java"}
+ROW |= {"tests": [{"input": [3], "output": 1.5}]}
+OTHER = {"prompt": "Negate.", "fn_name": "neg", "inputs": [[1]], "outputs": [-1]}
 
 
 @pytest.fixture
-def refused(tmp_path, monkeypatch):
-    """A file whose tests the release ignored, in a working folder that has no run yet."""
-    monkeypatch.chdir(tmp_path)
+def upgrade(monkeypatch):
+    """Makes this a later version, which refuses every file."""
+
+    def refuse(*_):
+        raise InputError("refused today")
+
+    def later():
+        monkeypatch.setattr(readings, "_reader_digest", lambda: "later")
+        monkeypatch.setattr(problems, "_read", refuse)
+        monkeypatch.setattr(sft, "_read", refuse)
+
+    return later
+
+
+def begun(tmp_path, rows, stage="run"):
+    source = str(jsonl(tmp_path / "rows.jsonl", rows))
+    settings = Settings(raft={"prompts": source}, benchmark={"prompts": source})
+    (tmp_path / stage).mkdir(parents=True)
+    store_problems(tmp_path / stage, source, settings)
+    return settings
+
+
+def test_problems_of_every_kind_are_read_back_as_they_were(tmp_path, upgrade):
+    settings = begun(tmp_path, [*map(row_of, CASES), ROW, OTHER])
+    before = training_problems(settings).problems
+    upgrade()
+    after = training_problems(settings.resuming(tmp_path / "run")).problems
+    assert after == before and prompts_digest(after) == prompts_digest(before)
+    with pytest.raises(InputError, match="refused today"):
+        training_problems(settings)
+
+
+def test_a_changed_file_or_language_is_read_again(tmp_path, upgrade):
+    settings = begun(tmp_path, [ROW]).resuming(tmp_path / "run")
+    upgrade()
+    with pytest.raises(InputError, match="refused today"):
+        training_problems(settings.model_copy(update={"language": "rust"}))
+    jsonl(tmp_path / "rows.jsonl", [ROW, OTHER])
+    with pytest.raises(InputError, match="refused today"):
+        training_problems(settings)
+
+
+def test_a_file_may_move_as_in_a_submitted_job(tmp_path, upgrade):
+    begun(tmp_path, [ROW])
+    upgrade()
+    (tmp_path / "job").mkdir()
+    moved = (tmp_path / "rows.jsonl").rename(tmp_path / "job" / "rows.jsonl")
+    assert len(read_problems(str(moved), runs=[tmp_path / "run"])) == 1
+
+
+def test_the_checks_and_later_stages_use_what_a_stage_stored(tmp_path, upgrade, monkeypatch):
+    settings = begun(tmp_path, [OTHER], "run/benchmark/base")
+    upgrade()
     monkeypatch.setattr(preflight, "check_problems", lambda *_: None)
-    return written(tmp_path, PROBLEMS["refused today"], {"prompt": "Print 1."})
+    preflight.check_benchmark(settings, outputs=[tmp_path / "run"])
+    preflight.check_raft(settings, str(tmp_path / "run"))
+    resumed = settings.resuming(tmp_path / "run")
+    assert len(problems_to_measure(resumed).problems) == 1
+    store_problems(tmp_path / "run", settings.raft.prompts, resumed)
+    assert len([*tmp_path.rglob("*.zst")]) == 1
 
 
-def begin(folder):
-    folder.mkdir(parents=True)
-    (folder / "run.json").write_text(json.dumps({"problems": DIGESTS["refused today"]}))
+def test_sft_gets_the_conversations_that_it_read(tmp_path, upgrade):
+    rows = [{"prompt": f"{n}? " + "é" * 10**5, "answer": f"{n}."} for n in range(20)]
+    source = str(jsonl(tmp_path / "rows.jsonl", rows))
+    settings = Settings(sft={"data": source, "validation": 0.2}, system="Be brief.")
+    before = [*map(digest_of, read_inputs(settings)[:2])]
+    sft.store_conversations(tmp_path, source, settings)
+    upgrade()
+    assert [*map(digest_of, read_inputs(settings.resuming(tmp_path))[:2])] == before
 
 
-@pytest.mark.parametrize(
-    ("output", "folder"),
-    [("out", "out"), ("out", "out/a"), (None, "models/benchmark/a"), (None, "run/a_benchmark")],
-)
-def test_a_benchmark_resumes_with_a_refused_file(output, folder, refused, tmp_path):
-    settings = Settings(language="python", benchmark={"prompts": refused})
-    with pytest.raises(InputError, match="may hold the tests"):
-        preflight.check_benchmark(settings, (), preflight.benchmark_outputs(output, ["run"]))
-    begin(tmp_path / folder)
-    preflight.check_benchmark(settings, (), preflight.benchmark_outputs(output, ["run"]))
-    resumed = problems_to_measure(settings, begun=DIGESTS["refused today"]).problems
-    assert prompts_digest(resumed) == DIGESTS["refused today"]
+def test_a_run_of_format_6_keeps_the_signature_that_it_showed(tmp_path):
+    today = read_problems(str(jsonl(tmp_path / "rows.jsonl", [ROW, OTHER])))
+    shown = today[0].prompt.replace("double", "float").replace("half_of", "halfOf")
+    write_problems(tmp_path, [today[0].model_copy(update={"prompt": shown}), today[1]])
+    released = "c1d97d9f1bbbb68a"  # The digest that c55f45b6 computed.
+    assert (
+        prompts_digest(today) != released == prompts_digest(with_notes_as_stored(today, tmp_path))
+    )
+    edited = read_problems(str(jsonl(tmp_path / "rows.jsonl", [ROW | {"prompt": "Half"}, OTHER])))
+    assert with_notes_as_stored(edited, tmp_path) == edited
 
 
-def test_raft_resumes_with_a_refused_validation_file(refused, tmp_path):
-    settings = Settings(raft={"eval_prompts": refused, "output": "out"})
-    with pytest.raises(InputError, match="may hold the tests"):
-        preflight.check_raft(settings)
-    begin(tmp_path / "out")
-    preflight.check_raft(settings)
-
-
-@pytest.mark.parametrize(
-    ("section", "name"),
-    [("raft", "prompts"), ("raft", "eval_prompts"), ("benchmark", "prompts")],
-)
-def test_every_stage_of_a_resumed_pipeline_reads_a_refused_file(
-    section, name, refused, tmp_path, monkeypatch
-):
-    named = {"raft": {"prompts": "starter"}, "benchmark": {"prompts": "starter/test"}}
-    settings = Settings(output="out", sft={"data": None}, **named | {section: {name: refused}})
-    monkeypatch.setattr(pipeline, "Session", lambda _: nullcontext(MagicMock()))
-    monkeypatch.setattr(pipeline._Pipeline, "run", lambda *_: read_problems(refused, "python"))
-    with pytest.raises(InputError, match="may hold the tests"):
-        pipeline.pipeline(settings)
-    begin(tmp_path / "out" / "benchmark" / "base")
-    (tmp_path / "out" / "seconds.json").write_text("{}")
-    assert prompts_digest(pipeline.pipeline(settings)) == DIGESTS["refused today"]
-    with pytest.raises(InputError, match="may hold the tests"):
-        pipeline.pipeline(settings, fresh=True)
-
-
-def test_a_study_accepts_its_results_on_a_refused_file(refused, tmp_path):
-    settings = Settings(benchmark={"prompts": refused}, sft={"data": None})
-    with format_5.reading():
-        record = {"settings_digest": study._settings_digest(settings)}
-    (tmp_path / "seed_0.json").write_text(json.dumps(record))
-    assert study._read_record(tmp_path / "seed_0.json", settings) == record
+def test_a_run_whose_data_reads_differently_names_its_last_weights(tmp_path):
+    run = restore("445cfa7", tmp_path) / "raft"
+    identity = json.loads((run / "run.json").read_text())
+    with pytest.raises(ChangedDataError) as raised, offering_last_weights("raft train -c", run):
+        open_run(run, identity | {"problems": "other"})
+    assert str(run / "cycle_1_final") in shlex.split(str(raised.value).split("`")[1])

@@ -3,16 +3,14 @@
 import asyncio
 import itertools
 
-import numpy as np
 import ray
-from haloforge.rollout.stage import Requests, rollout_stage
 
-from haloforge.rollout.engine import Prompt
+from haloforge.rollout.engine import EngineSpec, Prompt
 from haloforge.rollout.pool import EnginePool
+from haloforge.rollout.requests import Requests
 from haloforge.rollout.settings import RolloutSettings, Sampling
 from haloforge.system.placement import Cluster, place
-from tests.support.blocks import samples_in
-from tests.support.processes import wait_until
+from tests.support.streams import generated
 
 SAMPLING = Sampling(temperature=0.0, top_p=1.0, max_tokens=150, stop_at_fence=False)
 # fp32, so that a greedy answer is the same in every batch.
@@ -24,13 +22,14 @@ ASKED = Requests("run", 1, [f"{i:03}" for i in range(len(PROMPTS))], 1, PROMPTS)
 def start(policy, kind, count, **settings):
     """So many engines of a kind on two CPUs, with this policy."""
     chosen = SETTINGS.model_copy(update={"engine": kind, "engines": count, **settings})
-    pool = EnginePool.start(policy.base, chosen, [2], place(Cluster(2, 0, 2), count), 4)
+    spec = EngineSpec(policy.base, chosen, (2,), lora_rank=4 if chosen.policy_swap == "lora" else 0)
+    pool = EnginePool.start(spec, place(Cluster(2, 0, 2), count))
     pool.set_policy(policy)
     return pool
 
 
 def _stage(pool, requests):
-    return samples_in(rollout_stage(np.arange(requests), pool, ray.put(ASKED), SAMPLING))
+    return generated(pool, ASKED, SAMPLING, requests)
 
 
 def answers_by_problem(pool, requests):
@@ -64,8 +63,9 @@ def kill_under_way(pool, kill, untouched):
         return facts["finished"] == before["finished"] + 5 and facts["in_flight"] > 0
 
     stage = _stage(pool, len(untouched))
-    rows = [next(stage)]
-    assert wait_until(is_held, 300)
+    rows = []
+    while not is_held():
+        rows.append(next(stage))
     kill(before["pid"])
     rows += stage
     assert sorted(row["problem_id"] for row in rows) == ASKED.problem_ids[: len(untouched)]

@@ -1,16 +1,9 @@
 """Samples for a real fleet, and a verifier whose samples say what its actor is to do."""
 
-import time
-from itertools import zip_longest
-
-import ray
-import ray.data
-from haloforge.verify.workers.stage import verify_stage
-from haloforge.verify.workers.stored import StoredSamples
-
+from haloforge.runtime.sampling.committing import judge_each
 from haloforge.schema import Problem, Verdict
 from haloforge.verify.settings import VerifySettings
-from tests.support.blocks import judged_in
+from tests.support.fakes.session import FakeSession
 
 SCRIPTED = """
 import os, pathlib, signal, time
@@ -47,18 +40,19 @@ def scripted(folder, **settings):
     return VerifySettings(verifier=name, cache=False, **settings)
 
 
-def judge(codes, settings, fleet, problem=None, pauses=()):
-    """Each code's verdict as it comes, with the code's number as its sample's id; `pauses` are the
-    seconds before the first samples arrive."""
+def judge_on(session, codes, settings, problem=None):
+    """Each code's verdict as it comes, with the code's number as its sample's id."""
     problem = problem or Problem(problem_id="p", prompt="?", language="python")
+    name = problem.problem_id
+    rows = ({"sample_id": str(n), "problem_id": name, "code": code} for n, code in enumerate(codes))
+    for each in judge_each(session, "test", settings, {name: problem}, rows, len(codes)):
+        yield Verdict.model_validate(each.verdict)
 
-    def rows():
-        for number, (code, pause) in enumerate(zip_longest(codes, pauses, fillvalue=0.0)):
-            time.sleep(pause)
-            yield {"sample_id": str(number), "problem_id": "p", "index": number, "code": code}
 
-    stored = StoredSamples(rows, fleet.max_actors)
-    judged = verify_stage(stored.dataset(), ray.put({"p": problem}), settings, fleet)
-    for _, verdict in judged_in(judged):
-        stored.judged()
-        yield Verdict.model_validate(verdict)
+def judge(codes, settings, fleet, problem=None):
+    """The same on verifiers of its own."""
+    session = FakeSession(fleet=fleet)
+    try:
+        yield from judge_on(session, codes, settings, problem)
+    finally:
+        session.verifiers.release()

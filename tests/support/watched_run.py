@@ -21,12 +21,12 @@ from haloforge.model.policy import Policy
 from haloforge.raft.cycle import raft
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.pool import name_of
-from haloforge.runtime.policy_update import update_policy
 from haloforge.runtime.session import Session
 from haloforge.stages.sft import sft
 from haloforge.train.objectives import RaftPlusPlus
 from tests.support.fakes.sleeping_engine import SleepingEngine, pool_of
 from tests.support.runs import jsonl
+from tests.support.updates import update_policy
 
 PROBLEMS, SAMPLES, HELD_OUT = 4, 12, 2
 ENGINES = 2

@@ -42,12 +42,12 @@ FIRST = SAMPLES // 2  # of each problem in the first round
 TIMEOUT_S = 900
 LATEST, LATEST_DRAWING = 0.6, 0.2
 """The share of a stage's work after which nothing is killed any more: it would be over by then.
-That of engines and proxies ends when all is drawn, long before all is judged here."""
+That of engines ends when all is drawn, long before all is judged here."""
 
 PROCESSES = {
     "engine": "ray::EngineActor",
-    "verifier": "MapBatches(verify)",
-    "proxy": "MapBatches(sample)",
+    "verifier": "ray::VerifierActor",
+    "task": "MapBatches(sample_and_verify)",
     "trainer": "ray::Trainer",
     "progress": "ray::Progress",
 }
@@ -158,7 +158,7 @@ class Chaos:
         it holds a process of the run. Where a part has nothing to lose, nothing is killed, and all
         counts as done. With `raft.overlap` the cycle is that whose stage runs beside another."""
         driver = self.drivers[-1]
-        drawing = part in ("engine", "proxy")  # which idle once a round is drawn
+        drawing = part in ("engine", "task")  # which idle once a round is drawn
         stages = {part: ["training"] for part in ("trainer", "progress")}
         stages["driver"] = ["sampling", "training"]
         stage = draw.choice(stages.get(part, ["sampling"]))
@@ -184,9 +184,9 @@ class Chaos:
                 return Kill(part, cycle, stage, 1, 1)
             cluster.remove_node(node, allow_graceful=False)
         else:
-            wait_until(lambda: self._pids("proxy" if drawing else part), 60)
+            wait_until(lambda: self._pids("task" if drawing else part), 60)
             found = self._pids(part)
-            if drawing and not self._pids("proxy"):  # all is drawn, and only judged any more
+            if drawing and not self._pids("task"):  # all is drawn, and only judged any more
                 return Kill(part, cycle, stage, 1, 1)
             assert found, f"no {part} to kill"
             psutil.Process(draw.choice(found)).kill()
@@ -285,7 +285,7 @@ def kill_each(place, model, cluster, draw):
         for part, cycle in (
             # What draws first: it ends long before all is judged.
             *(("engine", 1), ("verifier", 1), ("trainer", 1)),
-            *(("proxy", 2), ("node", 2), ("driver", 2)),
+            *(("task", 2), ("node", 2), ("driver", 2)),
         ):
             kill = chaos.kill(part, cycle, draw, cluster, within_s=4)
             assert kill.done < kill.total, f"it was not at work: {kill}"

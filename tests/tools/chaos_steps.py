@@ -32,7 +32,6 @@ from tests.support.processes import wait_until
 from tests.tools.chaos import FAILURES, PROCESSES, TIMEOUT_S, Chaos, parts_on, processes, two_nodes
 
 PROBLEMS, SAMPLES, CYCLES = 4, 4, 8
-TITLES = PROCESSES | {"verifier": "VerifierActor"}  # those of short cycles are not Ray Data's
 PARTS = ("trainer", "node", "driver", "verifier", "engine")
 PARTS += ("partial-engine", "partial-trainer", "partial-driver")
 
@@ -63,7 +62,7 @@ class ShortCycles(Chaos):
             cluster.remove_node(node, allow_graceful=False)
             cluster.add_node(num_cpus=2)
             return f"{when}, with {' and '.join(held)} on it"
-        found = [driver.pid] if part == "driver" else processes(TITLES[part])
+        found = [driver.pid] if part == "driver" else processes(PROCESSES[part])
         psutil.Process(draw.choice(found)).kill()
         return when
 

@@ -9,8 +9,9 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Self
 
+from haloforge.config import Settings
+from haloforge.console.progress import Report
 from haloforge.rollout.pool import EnginePool
-from haloforge.runtime.session import Session
 from haloforge.schema import Row
 from haloforge.store.layout import ENGINE_LOAD, cycle_of
 from haloforge.store.run import write_atomic
@@ -75,12 +76,14 @@ class LoadMeter:
 
 
 @contextmanager
-def measuring_load(session: Session, pool: EnginePool, folder: Path, title: str) -> Iterator[None]:
+def measuring_load(
+    settings: Settings, report: Report, pool: EnginePool, folder: Path, title: str
+) -> Iterator[None]:
     """Measures the engines' load during a `with` block. The load is stored if `folder` belongs to a
     cycle. If the run has episodes (conversations of several turns), the hit rate of the prefix
     cache is also shown under `title`, because each turn should find its history in that cache."""
     is_cycle = cycle_of(folder) is not None
-    has_episodes = session.settings.rollout.max_turns > 1
+    has_episodes = settings.rollout.max_turns > 1
     if not (is_cycle or has_episodes):
         yield
         return
@@ -91,4 +94,4 @@ def measuring_load(session: Session, pool: EnginePool, folder: Path, title: str)
         load.add_to(folder)
     if has_episodes and load.prompt_tokens:
         hits = load.figures()["cache_hit_rate"]
-        session.report.detail(f"{title}: {hits:.1%} of the prompt tokens were in the prefix cache")
+        report.detail(f"{title}: {hits:.1%} of the prompt tokens were in the prefix cache")

@@ -106,7 +106,7 @@ class EngineSource(SampleSource):
 
         with (
             EngineWatch(session, pool, job.folder, job.title) as watch,
-            measuring_load(session, pool, job.folder, job.title),
+            measuring_load(session.settings, session.report, pool, job.folder, job.title),
         ):
             pending.commit(one_pass, is_exhausted=lambda: budget.used_up)
 
@@ -186,5 +186,5 @@ def _prompts(session: Session, job: SamplingJob, problems: Sequence[Problem]) ->
     prompts = [*encode_prompts(session, job.policy, problems)]
     pairs = zip(problems, prompts, strict=True)
     lengths = {problem.problem_id: len(prompt.token_ids) for problem, prompt in pairs}
-    require_context(session, job.policy, lengths, job.sampling, has_begun=True)
+    require_context(session.settings, job.policy, lengths, job.sampling, has_begun=True)
     return prompts

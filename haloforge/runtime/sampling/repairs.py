@@ -7,6 +7,8 @@ A `SamplingJob` describes the judged samples that a folder should hold. Its own 
 from dataclasses import replace
 from pathlib import Path
 
+from haloforge.config import Settings
+from haloforge.console.progress import Report
 from haloforge.errors import InfraError
 from haloforge.runtime.sampling.engine_source import generate_and_judge
 from haloforge.runtime.sampling.source import SamplingJob
@@ -35,7 +37,7 @@ def repair_and_judge(session: Session, job: SamplingJob, attempts: int) -> None:
     """
     tokenizer = session.tokenizer(job.policy.base)
     system = job.policy.system_prompt(session.settings.system)
-    max_prompt_tokens = _max_prompt_tokens(session, job)
+    max_prompt_tokens = _max_prompt_tokens(session.settings, job)
 
     def fits(problem: Problem) -> bool:
         """Returns whether the prompt of a repair leaves enough room for a completion."""
@@ -46,7 +48,7 @@ def repair_and_judge(session: Session, job: SamplingJob, attempts: int) -> None:
     for attempt in range(2, attempts + 1):
         current = attempt_folder(job.folder, attempt)
         title = f"{job.title}, attempt {attempt}"
-        repairs = _stored_repairs(session, job.folder, attempt, title)
+        repairs = _stored_repairs(session.report, job.folder, attempt, title)
         if repairs is None:
             # A benchmark, whose cycle is 0, must first have a verdict for every sample. A sample is
             # lost if an infrastructure error kept it from being judged.
@@ -77,21 +79,19 @@ def repair_and_judge(session: Session, job: SamplingJob, attempts: int) -> None:
         previous = current
 
 
-def _max_prompt_tokens(session: Session, job: SamplingJob) -> int:
+def _max_prompt_tokens(settings: Settings, job: SamplingJob) -> int:
     """Returns the maximum number of tokens in the prompt of a repair."""
     max_tokens = job.sampling.max_total_tokens
-    limit = session.settings.rollout.max_model_len - max_tokens
+    limit = settings.rollout.max_model_len - max_tokens
     if job.cycle:
         # A completion that training cuts off teaches nothing. But few completions reach
         # `max_tokens`, so the prompt may always take half of `train.max_length`.
-        max_length = session.settings.train.max_length
+        max_length = settings.train.max_length
         limit = min(limit, max(max_length - max_tokens, max_length // 2))
     return limit
 
 
-def _stored_repairs(
-    session: Session, folder: Path, attempt: int, title: str
-) -> list[Repair] | None:
+def _stored_repairs(report: Report, folder: Path, attempt: int, title: str) -> list[Repair] | None:
     """Returns the stored repairs of an attempt, or None if the attempt has not begun. If their file
     is corrupt, archives this attempt and all later attempts, and returns None."""
     current = attempt_folder(folder, attempt)
@@ -106,5 +106,5 @@ def _stored_repairs(
         # The list of later attempts begins with attempt 2.
         for later in reversed(later_attempts(folder)[attempt - 2 :]):
             archive(later)
-        session.report.say(f"{title}: {error}; the attempt is archived and repeated")
+        report.say(f"{title}: {error}; the attempt is archived and repeated")
         return None

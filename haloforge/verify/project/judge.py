@@ -223,9 +223,9 @@ class Project:
             if library:
                 # Return the problem error instead of raising it. A completion can forge a message
                 # about a missing library, and that must not stop other completions.
-                error = UnrunnableTestsError(f"they import {library}, which the environment lacks")
+                fault = UnrunnableTestsError(f"they import {library}, which the environment lacks")
                 judgement = SuiteResult(Outcome.PROBLEM_ERROR).judgement([run], wanted, passed)
-                return judgement.blaming(error), passed
+                return judgement.blaming(fault), passed
             return result.judgement([run], wanted, passed), passed
         # The tests passed. The run with marked tests must now show that they reached their end.
         runs = [run] if runs_once else [run, run_tests(token)]

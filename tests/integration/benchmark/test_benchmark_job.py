@@ -112,8 +112,8 @@ def test_killed_at_work_and_submitted_again(tiny_model, tmp_path, store, cluster
     assert len(nodes_of(cluster, "EngineActor")) == ENGINES
     boxes = cluster.worker_nodes.copy().pop().node_id
     # The first verdicts may come before the second verifier is up.
-    both = wait_until(lambda: len(nodes_of(cluster, "MapBatches(verify)")) == 2, 60)
-    assert both and nodes_of(cluster, "MapBatches(verify)") == [boxes] * 2
+    both = wait_until(lambda: len(nodes_of(cluster, "VerifierActor")) == 2, 60)
+    assert both and nodes_of(cluster, "VerifierActor") == [boxes] * 2
     (driver,) = drivers()
     driver.kill()
     assert first.wait(120) != 0

@@ -79,7 +79,7 @@ def test_scrambled_weights_stop_it(session, tiny_model, tmp_path):
     scrambled = {n: each.flip(0) if "up_proj" in n else each for n, each in tensors.items()}
     save_file(scrambled, tmp_path / "scrambled", {"format": "pt"})
     (tmp_path / "scrambled").replace(base / "model.safetensors")
-    if session.settings.rollout.policy_swap == "lora" and session._pool is not None:
-        session._stop_engines(session._pool)  # these read the base only when they start
+    if session.settings.rollout.policy_swap == "lora":
+        session.engines.release()  # these read the base only when they start
     with pytest.raises(InfraError, match="has the wrong effect"):
         benchmark(session, policy, tmp_path / "measured")

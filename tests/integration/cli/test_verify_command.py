@@ -23,8 +23,8 @@ RIGHT, WRONG = "print(sum(map(int, input().split())))", "print(input())"
 CPP = "#include <iostream>\nint main() { long a, b; std::cin >> a >> b; std::cout << a + b; }\n"
 
 
-def test_more_samples_than_one_pass_takes(tmp_path, monkeypatch):
-    monkeypatch.setattr("haloforge.runtime.sampling.judging.PASS_ROWS", 4)
+def test_more_samples_than_are_read_ahead(tmp_path, monkeypatch):
+    monkeypatch.setattr("haloforge.verify.workers.actor_queue._BACKLOG", 4)
     check = tmp_path / "check.sh"
     check.write_text('#!/bin/sh\ngrep -q right "$1"\n')
     rows = [{"code": code} for code in ("right", "wrong", "right") * 3]

@@ -76,7 +76,7 @@ def session(inputs):
 
 
 def measured(session, inputs, output, *assignments):
-    session.settings = settings_for(inputs, *assignments)
+    session.use_settings(settings_for(inputs, *assignments))
     return benchmark(session, policy_to_measure(session, None), output)
 
 
@@ -94,7 +94,7 @@ def fixing(words, edit=RIGHT):
 
 
 def test_grpo_trains_on_the_replies_and_the_pages_show_them(session, inputs, tmp_path):
-    session.settings = settings_for(inputs, "raft.objective=grpo", "raft.samples_per_prompt=32")
+    session.use_settings(settings_for(inputs, "raft.objective=grpo", "raft.samples_per_prompt=32"))
     raft(session, session.policy(None), tmp_path)
     rows = [*read_judged(cycle := tmp_path / "cycle_1")]
     assert {row.sample["end_reason"] for row in rows} == {"finished", "max_turns", "format_error"}
@@ -115,7 +115,7 @@ def test_native_calls_are_sampled_and_trained_with_a_template_that_the_adapter_k
 ):
     model = make_calling_model(tmp_path / "model")
     given = f"model={model}", "rollout.tool_protocol=native", "raft.samples_per_prompt=16"
-    session.settings = settings_for(inputs, *given, "raft.objective=grpo")
+    session.use_settings(settings_for(inputs, *given, "raft.objective=grpo"))
     trained = raft(session, session.policy(None), tmp_path / "run")
     rows = [*read_judged(tmp_path / "run/cycle_1")]
     assert {row.sample["end_reason"] for row in rows} == {"finished", "max_turns"}
@@ -182,7 +182,7 @@ def test_an_environment_that_always_fails_stops_the_run(session, inputs, tmp_pat
 @pytest.mark.parametrize("victim", ["engine", "verifier"])
 def test_a_killed_worker_changes_no_episode(session, inputs, tmp_path, victim):
     measured(session, inputs, tmp_path / "calm", sabotage(inputs))
-    pid = session.engines(session.policy(None)).facts()[0]["pid"] if victim == "engine" else 0
+    pid = session.engines.load(session.policy(None)).facts()[0]["pid"] if victim == "engine" else 0
     assert measured(session, inputs, tmp_path / "killed", sabotage(inputs, f"{pid}.kill")).complete
     calm, killed = (
         sorted(row.sample["messages"] for row in read_judged(tmp_path / run))
@@ -228,8 +228,8 @@ def test_all_replies_of_a_served_teacher_are_trained_on(session, inputs, tmp_pat
     row = ROW | {"hidden_files": {HIDDEN: NEW_TESTS.replace("3", "4")}, "reference": {}}
     with ScriptedLLM(write=lambda words: fixing(words, edit)).serving() as server:
         file = jsonl(tmp_path / "hard.jsonl", [row])
-        session.settings = settings_for(
-            inputs, f"raft.teacher={server.url}", f"raft.prompts={file}"
+        session.use_settings(
+            settings_for(inputs, f"raft.teacher={server.url}", f"raft.prompts={file}")
         )
         raft(session, session.policy(None), tmp_path / "run")
     assert trained_texts(session, tmp_path / "run/cycle_1") == [LOOK + edit + DONE]

@@ -73,7 +73,7 @@ def session(flags):
 def test_a_stop_after_the_record_loses_no_sample_and_trains_on_none_twice(
     session, flags, tmp_path, monkeypatch
 ):
-    session.settings = load_settings(None, flags, ["raft.steps_per_cycle=2"])
+    session.use_settings(load_settings(None, flags, ["raft.steps_per_cycle=2"]))
     copy_groups = rollouts.copy_groups
 
     def stop_in_the_second(groups, cycle, shards):
@@ -102,8 +102,8 @@ def test_a_slow_episode_spans_policies_through_an_evaluation_and_a_killed_engine
     (tmp_path / "slow.py").write_text(ENVIRONMENT.format(run=str(run)))
     given = ["rollout.max_turns=2", f"rollout.environment={tmp_path}/slow.py:OneIsSlow"]
     given += [f"raft.eval_prompts={problems(tmp_path / 'held.jsonl', 1)}", "raft.overlap=true"]
-    session.settings = load_settings(None, flags, given)
-    pid = session.engines(session.policy(None)).facts()[0]["pid"]
+    session.use_settings(load_settings(None, flags, given))
+    pid = session.engines.load(session.policy(None)).facts()[0]["pid"]
     train_policy = phases.train_policy
 
     def kill_and_train(session, update):

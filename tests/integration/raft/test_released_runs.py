@@ -1,12 +1,14 @@
 """Runs that the releases stored resume, with real engines, verifiers and trainers."""
 
 import json
+import shlex
 import shutil
 from dataclasses import replace
 
 import pyarrow.parquet as pq
 import pytest
 
+from haloforge.model.policy import resolve_policy
 from haloforge.raft import rollouts
 from haloforge.store.layout import QUEUE, STATISTICS, RunFolder
 from tests.support.builders.toy import digests
@@ -174,3 +176,20 @@ def test_a_pipeline_of_the_sixth_release_resumes(tmp_path, here):
     assert before.items() <= (digests(run / "sft") | digests(run / "raft")).items()
     assert dropout_of(run / "raft/cycle_2_final") == 0.05
     assert [*json.loads((run / "summary.json").read_text())["samples"]] == ["base", "sft", "raft"]
+
+
+def test_a_run_with_changed_problems_goes_on_by_the_command_that_its_refusal_names(tmp_path, here):
+    run = restore("c55f45b6", tmp_path) / "batches"
+    source = tmp_path / "batches.jsonl"
+    source.write_text("".join(source.read_text().splitlines(keepends=True)[1:]))
+    command = raft_command(tmp_path, "batches", 1)
+    refused = here(*command)
+    assert refused.returncode == 2
+    advised = shlex.split(
+        refused.stderr.split("`")[-2].replace("NEW_FOLDER", str(tmp_path / "new"))
+    )
+    assert advised[:3] == ["halo-forge", *command[:2]]
+    done = here(*command, *advised[3:])
+    assert done.returncode == 0, done.stderr
+    parent = json.loads((tmp_path / "new/cycle_1_final/haloforge.json").read_text())["parent"]
+    assert parent == resolve_policy(str(run / "cycle_1_final")).digest

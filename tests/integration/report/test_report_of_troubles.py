@@ -108,7 +108,7 @@ def run(tmp_path_factory):
         observer.engines(pool)
         return pool
 
-    session.engines = engines
+    session.engines.load = engines
     with pytest.MonkeyPatch.context() as patch, session.outages.watching():
         patch.setattr(phases, "train_policy", fake_training)
         loop.raft(session, start, folder / "run")

@@ -264,7 +264,7 @@ from haloforge.runtime.session import Session
 settings = load_settings(None, {"model": sys.argv[1], "rollout.max_model_len": 256,
     "rollout.max_tokens": 64, "rollout.engine": "transformers"})
 with Session(settings) as session:
-    session.engines(session.policy(None))
+    session.engines.load(session.policy(None))
     print("engines are up", flush=True)
     sys.stdin.read()
 """

@@ -10,7 +10,6 @@ from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 from haloforge.config import load_settings
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.settings import Sampling
-from haloforge.runtime.sampling import judging, node_watch
 from haloforge.runtime.sampling.engine_source import generate_and_judge
 from haloforge.runtime.sampling.source import SamplingJob
 from haloforge.runtime.session import Session
@@ -45,20 +44,11 @@ def test_a_verifier_without_room_is_waited_for_no_more(tmp_path, monkeypatch):
         None, {"verify.verifier": name, "verify.cache": False, "verify.actors": 1}
     )
     problems = [Problem(problem_id=f"p{n}", prompt="?", language="none") for n in range(10)]
-    watches = []
-
-    class Kept(node_watch.NodeWatch):
-        def __init__(self, stop):
-            super().__init__(stop)
-            watches.append(self)
-
-    monkeypatch.setattr(node_watch, "PATIENCE_S", 10)
-    monkeypatch.setattr(judging, "NodeWatch", Kept)
     monkeypatch.setattr(
         "haloforge.runtime.sampling.engine_source._prompts",
         lambda *_: [Prompt([10])] * len(problems),
     )
-    # The proxy stays here, or its loss would end the pass at once.
+    # The task stays here, or its loss would end the pass at once.
     monkeypatch.setattr(DataContext.get_current(), "scheduling_strategy", "DEFAULT")
     monkeypatch.setattr(DataContext.get_current(), "enable_progress_bars", False)
     with two_nodes() as cluster:
@@ -71,8 +61,10 @@ def test_a_verifier_without_room_is_waited_for_no_more(tmp_path, monkeypatch):
         )
         pool = pool_of([engine.remote()])
         session = Session(settings)
-        session.engines = lambda _: pool
+        session.engines.load = lambda _: pool
         assert session.fleet == Fleet(1, 1, 2.0)
+        passes, start = [], session.verifiers.start
+        session.verifiers.start = lambda count: passes.append(count) or start(count)
         killer = threading.Thread(target=_lose_a_node, args=(cluster, notes))
         killer.start()
         try:
@@ -83,7 +75,7 @@ def test_a_verifier_without_room_is_waited_for_no_more(tmp_path, monkeypatch):
         finally:
             killer.join()
             ray.shutdown()
-    assert [each.ended for each in watches] == [True, False]
+    assert len(passes) == 2
     judged = [(r.sample["problem_id"], r.sample["index"]) for r in read_judged(tmp_path / "run")]
     assert sorted(judged) == sorted((p.problem_id, n) for p in problems for n in range(4))
 

@@ -74,7 +74,8 @@ class Case:
         flags["rollout"]["environment"] = f"{folder}/custom.py:TwoTurns" if turns > 1 else None
         flags["verify"] = {"verifier": f"{folder}/custom.py:Judge", "cache": False}
         flags["generate"] = {"retries": 1}
-        session.settings = settings = load_settings(None, flags)
+        settings = load_settings(None, flags)
+        session.use_settings(settings)
         self.server = ModelServer.at(llm.url, None, "model", settings.generate)
         self.source = (
             ServerSource(session, self.server) if self.is_served else EngineSource(session)
@@ -102,7 +103,7 @@ class Case:
         return [row[name] for row in sorted(rows, key=lambda row: row["problem_id"])]
 
     def engine(self):
-        return self.session.engines(self.job.policy).facts()[0]
+        return self.session.engines.load(self.job.policy).facts()[0]
 
     def num_replies(self):
         return self.llm.answered.total() if self.is_served else self.engine()["finished"]
@@ -170,7 +171,7 @@ def test_a_model_that_goes_away_is_asked_again(case, monkeypatch):
         case.llm.script = lambda words, time: "ok" if time else "dropped"
     else:
         pid = case.engine()["pid"]
-        pool = case.session.engines(case.job.policy)
+        pool = case.session.engines.load(case.job.policy)
         monkeypatch.setattr(case.session, "engines", lambda _: os.kill(pid, signal.SIGKILL) or pool)
     case.finish()
 

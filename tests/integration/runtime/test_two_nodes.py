@@ -16,6 +16,7 @@ from haloforge.runtime.session import Session
 from haloforge.system.placement import Fleet
 from tests.support.fakes.sleeping_engine import BoundEngine, MortalEngine, pool_of
 from tests.support.fleets import judge, scripted
+from tests.support.streams import answered
 
 pytestmark = [pytest.mark.ray, pytest.mark.compiler]
 SAMPLING = Sampling(temperature=0.0, top_p=1.0, max_tokens=8, stop_at_fence=False)
@@ -71,8 +72,7 @@ def test_a_lost_node_s_engine_holds_nothing_up(cluster):
     def results(engines):
         policy = pool_of(engines).policy
         dispatch = Dispatch[int](engines, policy, SAMPLING, 10, lambda n: Prompt([500, n]))
-        groups = dispatch.results(range(24), 8)
-        return (number for group in groups for number, _ in group)
+        return answered(dispatch, 24, 8)
 
     both = results([stays, goes])
     came = [next(both) for _ in range(4)]

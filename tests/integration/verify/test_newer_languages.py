@@ -133,7 +133,9 @@ def test_with_only_mono_the_model_and_the_user_are_told(tmp_path, monkeypatch):
     monkeypatch.setattr(language_request, "has_only_mono", lambda: True)
     (source := tmp_path / "p.jsonl").write_text('{"prompt": "Add in C#.", "language": "csharp"}')
     [problem] = read_problems(str(source))
-    assert "C# 6" in problem.prompt and language_request.as_format_3(problem).prompt == "Add in C#."
+    assert (
+        "C# 6" in problem.prompt and language_request.without_note(problem.prompt) == "Add in C#."
+    )
 
 
 @pytest.mark.parametrize(

@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from haloforge.schema import Verdict
 from haloforge.verify.references import skip_warning
 from tests.support.paths import DATA
 from tests.support.projects import CARGO, EXAMPLES, PYTEST_FILES, judged, project
@@ -184,7 +185,7 @@ def test_skipped_tests_are_run_if_the_reference_passes_them(runner):
         verdict = judged({**fields, **more}, example.wrong)
         assert counts(verdict) == ("wrong_answer", 1, 2), verdict["diagnostics"]
     verdict = judged({**fields, "reference": example.wrong}, example.wrong)
-    assert "wrong completions may pass" in skip_warning({"p": verdict["diagnostics"]})
+    assert "wrong completions may pass" in skip_warning({"p": Verdict(**verdict)})
 
 
 @pytest.mark.parametrize("path", [".meta/example.py", "answers/add.py"])

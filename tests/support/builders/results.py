@@ -47,7 +47,7 @@ def judged(problem, index, outcome, text=READS, end="stop", raw=None, toolchain=
         "trivial": None,
         "custom_reward": None,
         "result_hash": None,
-        "fixed_code": None,
+        **dict.fromkeys(("fixed_code", "failed_test", "test_result", "cause")),
         "patch": None,
     }
     return Judged({**identity, **drawn, **told}, {**identity, **verdict})

@@ -17,7 +17,6 @@ from haloforge.raft import cycle as loop
 from haloforge.raft import held_out, phases, rollouts
 from haloforge.raft.held_out import HeldOutEvaluator
 from haloforge.raft.schedule import CycleSchedule
-from haloforge.runtime import persistent_workers
 from haloforge.store.layout import METRICS, STATISTICS
 from haloforge.store.run import write_atomic
 from haloforge.store.shards import committed_keys
@@ -169,7 +168,7 @@ def beginning(tmp_path, monkeypatch):
     """Makes a run with these scores. Selection is a task of Ray's else; here it is a call."""
     monkeypatch.setenv("HALOFORGE_CACHE", str(tmp_path / "cache"))
     monkeypatch.setattr(CycleSchedule, "selects_in_driver", True)
-    monkeypatch.setattr(persistent_workers, "alive_nodes", list)
+    monkeypatch.setattr("haloforge.runtime.session.alive_nodes", list)
 
     def begin(*scores, **given):
         run = Run(tmp_path, scores, **given)

@@ -5,6 +5,7 @@ from functools import cache
 from io import StringIO
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from unittest.mock import patch
 
 from haloforge.config import load_settings
 from haloforge.model.tokenizer import load_tokenizer
@@ -23,17 +24,20 @@ def tiny_tokenizer():
 
 class FakeSession(Session):
     """A session on two CPUs, on which every model fits and has the tiny model's tokenizer.
-    `replaced` may only name attributes that a real session has."""
+    `engines` is a function that returns a pool for a policy. `replaced` may only name attributes
+    that a real session has."""
 
     placement = place(Cluster(2, 0, 2))
     fleet = Fleet(1, 1, 1.0)
 
-    def __init__(self, settings=None, **replaced):
-        super().__init__(settings or load_settings())
-        self.observer = unobserved()
+    def __init__(self, settings=None, engines=None, observer=None, **replaced):
+        with patch("haloforge.runtime.session.Observer", lambda *_: observer or unobserved()):
+            super().__init__(settings or load_settings())
+        self.engines.load = engines or self.engines.load
         for name, value in replaced.items():
             assert hasattr(self, name), f"Session has no attribute {name}"
             setattr(self, name, value)
+        self.room._placement = self.placement
 
     def check_memory(self, policy, *parts):
         pass

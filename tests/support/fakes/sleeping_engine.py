@@ -8,9 +8,8 @@ from pathlib import Path
 import ray
 
 from haloforge.model.bases import Base
-from haloforge.model.policy import Policy
 from haloforge.rollout.cpu.cores import available_cores
-from haloforge.rollout.engine import Prompt
+from haloforge.rollout.engine import EngineSpec, Prompt
 from haloforge.rollout.pool import EnginePool
 from haloforge.rollout.settings import RolloutSettings
 
@@ -110,7 +109,7 @@ def pool_of(engines, max_num_seqs=CAPACITY):
     base = Base("none", "none", Path("none"), "none")
     settings = RolloutSettings(start_timeout_s=60)
     facts = [{"kind": "sleeping", "max_num_seqs": max_num_seqs}] * len(engines)
-    return EnginePool(engines, facts, Policy("none", base, None, "none"), settings, 0)
+    return EnginePool(engines, facts, EngineSpec(base, settings, ()), 0)
 
 
 class BoundEngine:

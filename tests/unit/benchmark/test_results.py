@@ -18,11 +18,13 @@ from haloforge.config import load_settings
 from haloforge.errors import InputError
 from haloforge.model.bases import Base
 from haloforge.model.policy import Policy
+from haloforge.rollout.engine import EngineSpec
 from haloforge.runtime.session import Session
 from haloforge.stages.preflight import check_benchmark
 from haloforge.store.machine import Hardware
 from haloforge.store.repairs import attempt_folder, write_repairs
 from haloforge.store.shards import ShardWriter
+from haloforge.system.placement import Cluster, place
 from tests.support.builders.results import POLICY, judged, passing
 from tests.support.fakes.session import FakeSession
 
@@ -242,20 +244,21 @@ def test_engines_start_once_a_base(tmp_path, monkeypatch, capsys):
 
     def start(policy):
         calls.append(f"start {policy.base.name}")
-        session._pool_base = policy.base
         return SimpleNamespace(
+            spec=EngineSpec(policy.base, session.settings.rollout, ()),
             engines=[],
             stop=lambda: calls.append("stop"),
             set_policy=lambda policy: calls.append(policy.name),
         )
 
-    monkeypatch.setattr(session, "_start_engines", start)
+    monkeypatch.setattr(session.engines, "_start", start)
+    session.room._placement = place(Cluster(2, 0, 2))
 
     def tokenizer(base):
         return SimpleNamespace(eos_token_id=2, get_vocab=lambda: {"a": base.name == "foreign"})
 
-    monkeypatch.setattr(session, "tokenizer", tokenizer)
-    monkeypatch.setattr("haloforge.runtime.session.end_of_turn_ids", lambda tokenizer: [2])
+    monkeypatch.setattr(session.engines, "_tokenizer", tokenizer)
+    monkeypatch.setattr("haloforge.runtime.workers.engines.end_of_turn_ids", lambda tokenizer: [2])
     # `whole` is `one`, trained without an adapter; `foreign` is `two` with another vocabulary.
     layers = {"one": 30, "whole": 30, "two": 24, "foreign": 24}
     for name, count in layers.items():
@@ -265,7 +268,7 @@ def test_engines_start_once_a_base(tmp_path, monkeypatch, capsys):
     one, whole, two, foreign = (Base(name, name, tmp_path / name, name) for name in layers)
     asked = (("a", one), ("b", one), ("c", one), ("w", whole), ("d", two), ("f", foreign))
     for name, base in asked:
-        session.engines(Policy(name, base, None, name))
+        session.engines.load(Policy(name, base, None, name))
     assert calls[:8] == ["start one", "a", "b", "c", "w", "stop", "start two", "d"]
     assert calls[8:] == ["stop", "start foreign", "f"]
     assert (

@@ -1,11 +1,10 @@
 """`data validate`: which references are judged, in what language, and what verdicts say of them."""
 
 import json
-from typing import Any
+from contextlib import nullcontext
 
 import numpy as np
 import pytest
-from haloforge.runtime.sampling.judging import ProcessDiedError
 
 from haloforge.data.validate import references
 from haloforge.data.validate.references import _fault, _first, _samples, variant_in
@@ -13,10 +12,10 @@ from haloforge.data.validate.report import _where
 from haloforge.data.validate.results import Results
 from haloforge.data.validate.rows import Kind, check_row
 from haloforge.data.validate.stage import FACTS
-from haloforge.runtime.sampling import judging
 from haloforge.schema import Problem
 from haloforge.tasks.parsing import parse_problem
 from haloforge.tasks.tested_names import asserts_of, names_called
+from tests.support.fakes.instant_verifiers import InstantQueue
 from tests.support.fakes.session import FakeSession
 
 TESTS = [{"stdin": "1", "stdout": "2"}]
@@ -108,43 +107,24 @@ def test_code_that_is_nested_too_deeply_is_a_fault_of_its_row(code):
         names_called(code, None)
 
 
-def test_what_was_under_way_where_a_process_died_is_judged_again(tmp_path, monkeypatch):
+def test_each_reference_is_judged_once_by_the_verifiers_of_a_session(tmp_path):
     path = tmp_path / "rows.jsonl"
     row = {"prompt": "x", "tests": TESTS, "reference": {"python": "a", "cpp": "b"}}
     path.write_text("".join(json.dumps({**row, "prompt": n}) + "\n" for n in "abc"))
     found = Results((str(path),), tmp_path)
     found.facts, found.bad = np.zeros(3, FACTS), np.zeros(3, np.bool_)
     found.facts["references"] = 2
-    passes = list[list[str]]()
+    judged = []
 
-    class Stored(list[Any]):
-        def __init__(self, rows, actors):
-            super().__init__(rows())
+    def verdict_of(sample):
+        judged.append(sample["sample_id"])
+        outcome = "wrong_answer" if sample["sample_id"] == "2/cpp" else "passed"
+        return {"outcome": outcome, "diagnostics": "", "problem_id": "p", "cause": None}
 
-        def dataset(self):
-            return list(self)
-
-        def judged(self):
-            pass
-
-    def judged_rows(settings, fleet, samples, *_, session):
-        passes.append([sample["sample_id"] for sample in samples])
-        for place, sample in enumerate(samples):
-            if place == 3 and len(passes) == 1:
-                raise ProcessDiedError("died")
-            outcome = "wrong_answer" if sample["sample_id"] == "2/cpp" else "passed"
-            yield sample, {"outcome": outcome, "diagnostics": "", "problem_id": "p"}
-
-    monkeypatch.setattr(judging, "PASS_ROWS", 4)
-    monkeypatch.setattr("haloforge.runtime.sampling.verifiers.StoredSamples", Stored)
-    monkeypatch.setattr(judging, "judged_rows", judged_rows)
-    monkeypatch.setattr("ray.put", lambda value: value)
     session = FakeSession()
+    session.verifiers.queue = lambda *_: nullcontext(InstantQueue(verdict_of))
     assert references.judge_references(session, [str(path)], found) == 6
-    assert passes == [
-        ["0/python", "0/cpp", "1/python", "1/cpp"],
-        ["1/python", "1/cpp", "2/python", "2/cpp"],
-    ]
+    assert judged == [f"{row}/{language}" for row in range(3) for language in ("python", "cpp")]
     assert found.bad.tolist() == [False, False, True]
 
 

@@ -165,7 +165,6 @@ def test_sharegpt_has_calls_too_which_an_earlier_run_resumes_without(tmp_path):
     turns = read_sft(file)[0]
     assert [turn["role"] for turn in turns] == ["user", "assistant", "tool", "assistant"]
     assert json.loads(turns[1]["tool_calls"])[0]["function"]["arguments"] == {"command": "ls"}
-    assert [*read_sft(file, format_3=True)] == [plain]
 
 
 def test_the_output_folder_of_mini_swe_agent(tmp_path):

@@ -15,10 +15,10 @@ from haloforge.model import merge
 from haloforge.model.lora import Update, tensor_files
 from haloforge.model.policy import resolve_policy
 from haloforge.rollout.pool import EnginePool
+from haloforge.rollout.vllm_failures import not_loaded
 from haloforge.runtime.session import Session
-from haloforge.system.placement import Cluster, place
+from haloforge.system.placement import Cluster, Fleet, place
 from tests.support.builders.adapters import probed_adapter, rename_layers
-from tests.support.fakes.sleeping_engine import pool_of
 
 
 @pytest.fixture(scope="module")
@@ -110,22 +110,24 @@ def starts(adapters, monkeypatch):
     def run(gpus, names, *assignments, trains=False, applies_lora=True):
         settings = load_settings(assignments=["ray.check_memory=false", *assignments])
         session, started = Session(settings, trains), []
-        session._placement = place(Cluster(8, gpus, 8))
+        session.room._placement = place(Cluster(8, gpus, 8))
 
-        def start(base, rollout, *_):
+        def start(spec, placement):
+            rollout = spec.settings
             if rollout.policy_swap == "lora" and not applies_lora:
-                raise ResourceError("vLLM could not load it: Tiny does not support LoRA yet.")
+                raise not_loaded("it", "Tiny does not support LoRA yet.")
             started.append(f"{rollout.policy_swap} {rollout.dtype}")
-            return pool_of([None])
+            return EnginePool([None], [{"kind": "vllm", "max_num_seqs": 8}], spec, 0)
 
         monkeypatch.setattr(EnginePool, "start", start)
         monkeypatch.setattr(EnginePool, "set_policy", lambda *_: 0.0)
         monkeypatch.setattr(EnginePool, "stop", lambda _: None)
-        monkeypatch.setattr(session, "_placement_line", lambda pool: "")
-        monkeypatch.setattr(session, "gpu_memory_gb", lambda: 80)
-        monkeypatch.setattr(session._nodes, "trainers_persist", lambda *_: False)
+        monkeypatch.setattr(session.room.nodes, "fleet", lambda: Fleet(1, 1, 1))
+        monkeypatch.setattr("haloforge.runtime.workers.engines.alive_nodes", list)
+        monkeypatch.setattr(session.room, "gpu_memory_gb", lambda: 80)
+        monkeypatch.setattr(session.room.nodes, "trainers_persist", lambda *_: False)
         for name in names:
-            session.engines(resolve_policy(str(adapters[name])))
+            session.engines.load(resolve_policy(str(adapters[name])))
         return started
 
     return run

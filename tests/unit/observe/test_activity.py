@@ -4,6 +4,7 @@ import pytest
 
 from haloforge.observe import activity as module
 from haloforge.observe.activity import Activity
+from haloforge.verify.workers.queue import Work
 
 
 class Clock:
@@ -37,7 +38,7 @@ def engine(pid, request_s, finished, in_flight=0):
 
 
 def verifier(actor, process, busy_s, hits=0):
-    return {"actor": actor, "process": process, "busy_s": busy_s, "cache_hits": hits}
+    return Work(actor, process, busy_s, hits)
 
 
 def row(activity):
@@ -87,7 +88,7 @@ def test_an_engine_s_mean_is_over_the_time_between_two_looks(clock):
 
 def test_an_engine_that_began_anew_counts_from_nothing(clock):
     activity = Activity()
-    activity.record_verifier_totals(verifier("a", 1, 0.0))
+    activity.verifier_worked(verifier("a", 1, 0.0))
     activity.generated({"engine-0": engine(1, 500.0, 100)})
     clock.now += 10
     activity.generated({"engine-0": engine(2, 50.0, 4)})
@@ -106,7 +107,7 @@ def test_what_is_drawn_and_not_judged_waits(clock):
     activity = Activity()
     activity.begin()
     activity.generated({"engine-0": engine(1, 0.0, 100)})
-    activity.record_verifier_totals(verifier("a", 1, 0.0))
+    activity.verifier_worked(verifier("a", 1, 0.0))
     activity.generated({"engine-0": engine(1, 0.0, 130)})
     for _ in range(10):
         activity.judged("passed", 1.0, 1)
@@ -123,7 +124,7 @@ def test_what_is_drawn_and_not_judged_waits(clock):
 def test_a_verifier_s_groups_come_in_any_order(clock):
     activity = Activity()
     for each in (("a", 1, 3.0, 5), ("b", 9, 1.0, 0), ("a", 1, 1.0, 2), ("a", 1, 4.0, 6)):
-        activity.record_verifier_totals(verifier(*each))
+        activity.verifier_worked(verifier(*each))
     clock.now += 10
     found = row(activity)
     assert found["verifiers"] == {"actors": 2, "busy": 0.5, "queued": 0}
@@ -133,7 +134,7 @@ def test_a_verifier_s_groups_come_in_any_order(clock):
 def test_a_verifier_that_began_anew_is_one_restart_whatever_comes_late(clock):
     activity = Activity()
     for each in (("a", 1, 3.0, 5), ("a", 2, 1.0, 1), ("a", 1, 4.0, 5), ("a", 2, 2.0, 3)):
-        activity.record_verifier_totals(verifier(*each))
+        activity.verifier_worked(verifier(*each))
     clock.now += 10
     found = row(activity)
     assert found["restarts"] == {"verifier": 1}
@@ -143,7 +144,7 @@ def test_a_verifier_that_began_anew_is_one_restart_whatever_comes_late(clock):
 
 def test_a_group_that_took_long_is_told_whole_when_it_has_ended(clock):
     activity = Activity()
-    activity.record_verifier_totals(verifier("a", 1, 60.0))  # a group that took long
+    activity.verifier_worked(verifier("a", 1, 60.0))  # a group that took long
     clock.now += 10
     assert row(activity)["verifiers"]["busy"] == 6
 

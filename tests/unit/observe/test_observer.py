@@ -14,6 +14,7 @@ from haloforge.observe import observer as module
 from haloforge.observe.log import attached, detach
 from haloforge.store.run import open_run, write_atomic
 from haloforge.train.metrics import StepMetrics
+from haloforge.verify.workers.queue import Work
 from tests.support.observing import judge, lines_of, observer, points_of
 from tests.support.processes import wait_until
 
@@ -66,9 +67,7 @@ def test_off_it_leaves_nothing_and_starts_nothing(tmp_path):
     with watching.phase("train", 1):
         watching.engines(Pool(AssertionError("asked")))
         judge(watching, "infra_error")
-        watching.record_verifier_totals(
-            {"actor": "a", "process": 1, "busy_s": 1.0, "cache_hits": 0}
-        )
+        watching.verifier_worked(Work("a", 1, 1.0, 0))
         watching.restarted("engine", 1)
         watching.trained(STEP, 1)
     watching.selected({}, {})
@@ -86,9 +85,7 @@ def test_a_session_without_a_run_leaves_nothing(tmp_path, pages):
     with watching.phase("verify"):
         watching.engines(Pool(AssertionError("asked")))
         judge(watching, "passed")
-        watching.record_verifier_totals(
-            {"actor": "a", "process": 1, "busy_s": 1.0, "cache_hits": 0}
-        )
+        watching.verifier_worked(Work("a", 1, 1.0, 0))
     watching.close(ValueError("x"))
     log = attached()
     assert log is not None and log.path is None and pages == []
@@ -101,9 +98,7 @@ def test_a_row_says_what_was_done_in_a_phase(tmp_path, pages):
     with watching.phase("sample_and_verify", 2):
         judge(watching, "passed", 3)
         judge(watching, "wrong_answer")
-        watching.record_verifier_totals(
-            {"actor": "a", "process": 1, "busy_s": 0.0, "cache_hits": 2}
-        )
+        watching.verifier_worked(Work("a", 1, 0.0, 2))
         with watching.phase("measure"):  # a part of it
             pass
     with watching.phase("train"):
@@ -131,9 +126,7 @@ def test_metrics_say_it_too(tmp_path, pages, monkeypatch):
         judge(watching, "passed", 3)
         judge(watching, "infra_error", 2)
         judge(watching, "problem_error", 4)
-        watching.record_verifier_totals(
-            {"actor": "a", "process": 1, "busy_s": 1.0, "cache_hits": 2}
-        )
+        watching.verifier_worked(Work("a", 1, 1.0, 2))
         watching.restarted("engine", 1)
         watching._record_activity()
         at = "cycle=1,{}run=run,stage=raft"

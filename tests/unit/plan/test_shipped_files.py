@@ -62,8 +62,8 @@ def begin(tmp_path, monkeypatch):
         check_raft(session.settings)
         policy = resolve_policy(model(planned.memory.shape.name))
         RunContext.open(session, policy, tmp_path / "run", fresh=False)
-        placement = session._staying_if_both_fit(policy)
-        if session._nodes.trainers_persist(placement, policy):
+        placement = session.engines._staying_if_both_fit(policy)
+        if session.room.nodes.trainers_persist(placement, policy):
             placement = placement.with_persistent_trainers()
         threads = planned.placement.threads_per_trainer  # a run counts this machine's cores
         assert replace(placement, threads_per_trainer=threads) == planned.placement

@@ -13,7 +13,9 @@ from haloforge.plan.memory import GB, tuned_for_gpu
 from haloforge.plan.nodes import nodes_of
 from haloforge.plan.shape import shipped
 from haloforge.plan.table import plan_text
+from haloforge.rollout.vllm_failures import not_loaded
 from haloforge.runtime import nodes, session
+from haloforge.runtime.workers import engines
 from haloforge.train.pool import TrainerPool
 from tests.support.fakes.session import tiny_tokenizer
 
@@ -76,31 +78,31 @@ def opened(tmp_path, monkeypatch):
     pool = MagicMock(engines=[1], max_num_seqs=8, start_seconds=1, kind="vllm")
     pool.set_policy.return_value = 0
     start = MagicMock(return_value=pool)
-    monkeypatch.setattr(session.EnginePool, "start", start)
-    monkeypatch.setattr(session.Session, "_placement_line", lambda *_: "")
+    monkeypatch.setattr(engines.EnginePool, "start", start)
+    monkeypatch.setattr(engines, "alive_nodes", list)
     opened = session.Session(settings)
-    opened.tokenizer = lambda base: tiny_tokenizer()
-    opened.trainer_pool = TrainerPool(offloads=True)
+    opened.engines._tokenizer = lambda base: tiny_tokenizer()
+    opened.trainers.pool = TrainerPool(offloads=True)
     return opened, resolve_policy(str(tmp_path)), start
 
 
 def test_nothing_leaves_the_gpu_until_memory_runs_out(opened):
     run, policy, start = opened
-    pool = run.engines(policy)
-    left_to_trainers = start.call_args.args[5]
+    pool = run.engines.load(policy)
+    left_to_trainers = start.call_args.args[0].left_to_trainers
     assert left_to_trainers == run.placement.trainer_share > 0.3
-    run.sleep_engines()
-    assert not pool.sleep.called and not run.trainer_pool.offloads
-    run.take_turns()
-    run.sleep_engines()
-    assert pool.sleep.called and run.trainer_pool.offloads and start.call_count == 1
+    run.engines.sleep()
+    assert not pool.sleep.called and not run.trainers.pool.offloads
+    run.engines.take_turns()
+    run.engines.sleep()
+    assert pool.sleep.called and run.trainers.pool.offloads and start.call_count == 1
 
 
 def test_engines_that_lack_memory_start_again_with_the_whole_gpu(opened, capsys):
     run, policy, start = opened
-    start.side_effect = [ResourceError("No available memory for the cache"), start.return_value]
-    run.engines(policy)
-    assert run.placement.engines_sleep and start.call_args.args[5] < 0.03
+    start.side_effect = [not_loaded("m", "No available memory for the cache"), start.return_value]
+    run.engines.load(policy)
+    assert run.placement.engines_sleep and start.call_args.args[0].left_to_trainers < 0.03
     assert "they take turns from now on" in capsys.readouterr().err
 
 
@@ -108,5 +110,5 @@ def test_another_fault_of_the_engines_is_not_blamed_on_memory(opened):
     run, policy, start = opened
     start.side_effect = ResourceError("unknown architecture")
     with pytest.raises(ResourceError, match="unknown architecture"):
-        run.engines(policy)
+        run.engines.load(policy)
     assert start.call_count == 1

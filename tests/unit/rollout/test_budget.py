@@ -4,28 +4,23 @@ import pickle
 from math import inf
 from types import SimpleNamespace
 
-import pyarrow as pa
 import pytest
-from haloforge.rollout.stage import Requests
-from haloforge.runtime.sampling.judging import DatasetVerifiers
-from haloforge.schema.sample_blocks import judged_block, sample_block, samples_of
-from ray.data._internal.output_buffer import BlockOutputBuffer
 
 from haloforge.config import load_settings
 from haloforge.errors import InputError
 from haloforge.rollout import budget as budgets
-from haloforge.rollout import dispatch, stage
+from haloforge.rollout import dispatch
 from haloforge.rollout.budget import Budget, read_budget
 from haloforge.rollout.engine import Prompt
 from haloforge.rollout.pool import EnginePool
+from haloforge.rollout.requests import Requests
 from haloforge.rollout.settings import Sampling
-from haloforge.runtime.sampling import ray_data_pass
+from haloforge.runtime.sampling import dataset
 from haloforge.runtime.sampling.engine_source import generate_and_judge
 from haloforge.runtime.sampling.source import SamplingJob
-from haloforge.schema import SAMPLE_SCHEMA, sample_blocks
 from haloforge.store.shards import committed_keys
-from tests.support.blocks import judged_in
-from tests.support.builders.raft_runs import Row, problem, stored, tables
+from tests.support.builders.raft_runs import Row, problem, stored
+from tests.support.fakes.instant_verifiers import InstantQueue
 from tests.support.fakes.session import FakeSession
 from tests.support.fakes.sleeping_engine import pool_of
 
@@ -67,39 +62,32 @@ def sample(tmp_path, monkeypatch):
     ours = Requests("", 0, ["p"], 1).sample(0)
     answer = {name: each for name, each in ROW[0].items() if name not in {*ours, "sampling"}}
     ray = SimpleNamespace(
-        put=lambda value: value,
-        get=lambda reference: reference if isinstance(reference, Requests) else answer,
-        wait=lambda references, num_returns, timeout: (references[:1], []),
+        get=lambda reference: answer,
+        wait=lambda references, timeout, num_returns=1: (references[:1], []),
     )
 
-    def sampled(numbers, pool, asked, chosen, budget, keep_process):
-        table = pa.table({"number": numbers, "part": [0] * len(numbers)})
-        options = [asked], chosen, None, run.window, 60
-        for block in stage.rollout(table, pool.engines, *options, budget=budget):
-            yield from samples_of(block).to_pylist()
+    def blocks(this_pass):
+        return (block for share in this_pass._shares() for block in share.blocks())
 
-    def judged(verifiers, rows, *others, **named):
-        return (tables(row, {**ROW[1], **row_ids(row)}) for row in rows)
-
-    monkeypatch.setattr(ray_data_pass, "ray", ray)
-    monkeypatch.setattr(ray_data_pass, "rollout_stage", sampled)
-    monkeypatch.setattr(DatasetVerifiers, "judge", judged)
+    monkeypatch.setattr(dataset.SamplingPass, "blocks", blocks)
+    monkeypatch.setattr(dataset, "_window", lambda pool: run.window)
+    verifiers = InstantQueue(lambda row: ROW[1] | row_ids(row))
+    monkeypatch.setattr(dataset, "ActorQueue", {dataset.Request: lambda *_: verifiers})
     monkeypatch.setattr(
         "haloforge.runtime.sampling.engine_source._prompts",
         lambda _, __, asked: [Prompt([1])] * len(asked),
     )
-    for module in (stage, dispatch):
-        monkeypatch.setattr(module, "ray", ray)
-    monkeypatch.setattr(stage, "MIN_BLOCK_INTERVAL_S", 0)
+    monkeypatch.setattr(dispatch, "ray", ray)
     monkeypatch.setattr(EnginePool, "restarts", lambda pool: 0)
     monkeypatch.setattr(EnginePool, "facts", lambda pool, timeout_s: [])
     session = FakeSession(
         settings=load_settings(None, {}),
     )
+    session.verifiers.start = lambda count: [None]
     problems = [problem(name) for name in "abc"]
 
     def run(budget, engines=True):
-        session.engines = lambda _: pool_of([Engine()]) if engines else pytest.fail("started")
+        session.engines.load = lambda _: pool_of([Engine()]) if engines else pytest.fail("started")
         policy = pool_of([None]).policy
         draw = SamplingJob(policy, problems, 4, SAMPLING, "run", 1, tmp_path, "toy", budget=budget)
         generate_and_judge(session, draw)
@@ -147,13 +135,3 @@ def test_a_node_whose_clock_is_ahead_has_the_time_that_is_left(monkeypatch):
     assert not received.used_up
     clock.time = lambda: 5060.0
     assert received.used_up
-
-
-def test_a_proxy_that_began_too_late_adds_no_samples(monkeypatch):
-    nothing = BlockOutputBuffer(None)  # what Ray Data makes of a task that yields none
-    nothing.finalize()
-    judged = judged_block(samples_of(sample_block([ROW[0]], SAMPLE_SCHEMA)), [ROW[1]])
-    entries = [SimpleNamespace(ref=block) for block in (nothing.next(), judged)]
-    dataset = SimpleNamespace(iter_internal_ref_bundles=lambda: [SimpleNamespace(blocks=entries)])
-    monkeypatch.setattr(sample_blocks, "ray", SimpleNamespace(get=lambda reference: reference))
-    assert [verdict for _, verdict in judged_in(dataset, pytest.fail)] == [ROW[1]]

@@ -114,7 +114,7 @@ def test_the_time_to_start_begins_when_all_have_the_base_and_their_place(monkeyp
     left = iter([["fetch"], []])  # a base that takes longer than engines may take to start
     monkeypatch.setattr(pool_module.ray, "wait", lambda *_, **__: ([], next(left)))
     settings = RolloutSettings(start_timeout_s=7)
-    pool_module.EnginePool.start(BASE, settings, (2,), place(Cluster(4, 0, 4), 4))
+    pool_module.EnginePool.start(EngineSpec(BASE, settings, (2,)), place(Cluster(4, 0, 4), 4))
     ready = ["ready (0, 2)", "ready (0, 1)", "ready (1, 2)", "ready None"]
     assert steps == [*[(["facts"] * 4, 7)] * 2, (["fetch"] * 4, None), (ready, 7)]
 

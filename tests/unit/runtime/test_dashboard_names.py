@@ -1,7 +1,8 @@
 """The names that stages have in the Ray dashboard."""
 
 import pytest
-from haloforge.runtime.sampling.judging import dataset_name
+
+from haloforge.runtime.sampling.dataset import dataset_name
 
 
 @pytest.mark.parametrize(

@@ -69,7 +69,7 @@ def test_the_first_token_stays_the_first_where_an_engine_is_restarted(
     engine = None
     pool = pool_of([engine, engine])
     session = Session(load_settings())
-    session._pool = pool
+    session.engines._pool = pool
     tokens = [[None, None], [7.0, 5.0], [None, 7.0], [30.0, 40.0]]
     with EngineWatch(SESSION, pool, tmp_path, "toy") as watch:
         for first in tokens:
@@ -77,9 +77,9 @@ def test_the_first_token_stays_the_first_where_an_engine_is_restarted(
             told.append({"policy": "another", "first_token_at": 1.0})
             monkeypatch.setattr(pool, "facts", lambda timeout_s, told=told: told)
             watch.check()
-    assert session.first_token_at(pool.policy) == 5.0
+    assert session.engines.first_token_at(pool.policy) == 5.0
     another = dataclasses.replace(pool.policy, digest="another")
-    assert session.first_token_at(another) is None
+    assert session.engines.first_token_at(another) is None
 
 
 @pytest.mark.parametrize("spoilt", [b"", b"{", b"\xff", b"[1]", b"null"])

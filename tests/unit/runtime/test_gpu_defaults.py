@@ -13,6 +13,7 @@ from haloforge.runtime import nodes, policy_update, versions
 from haloforge.runtime.default_model import default_model
 from haloforge.system.placement import Cluster, place
 from tests.support.fakes.session import FakeSession
+from tests.support.updates import update_policy
 
 BASE, INSTRUCT = "Qwen/Qwen2.5-Coder-7B", "Qwen/Qwen2.5-Coder-7B-Instruct"
 
@@ -81,16 +82,13 @@ def test_training_that_runs_out_of_memory_is_tried_again_with_less(
     session = FakeSession(
         settings=settings,
         tokenizer=lambda base: base.tokenizer(),
-        gpu_memory_gb=lambda: 80,
-        sleep_engines=lambda: None,
         room_for_trainers=lambda: place(Cluster(8, 1, 8)),
     )
+    session.room.gpu_memory_gb = lambda: 80
     policy = resolve_policy(str(tiny_model))
     for _ in range(2):
         with session.report.open(), pytest.raises(TrainerMemoryError):
-            policy_update.update_policy(
-                session, policy, [[]], tmp_path / "a", settings.train, "sft", ""
-            )
+            update_policy(session, policy, [[]], tmp_path / "a", settings.train, "sft", "")
     assert tried == [(False, 16384), (True, 4096), (True, 4096)]
 
 

@@ -42,15 +42,15 @@ def test_ray_chooses_for_a_run_that_leaves_gpus_to_others(gpus):
     session = placed(APART, "rollout.engines=1", "train.workers=1")
     assert session.placement.engine_nodes == session.placement.trainer_nodes == ()
     del gpus["small"]
-    assert not session.follow_nodes()
+    assert not session.room.follow_nodes()
 
 
 def test_a_new_node_is_used_unless_another_job_has_it(gpus):
     session = placed()
     gpus["busy"] = 8
-    assert not session.follow_nodes()
+    assert not session.room.follow_nodes()
     gpus["free"] = 4
-    assert session.follow_nodes() and session.placement.nodes == ("large", "free", "small")
+    assert session.room.follow_nodes() and session.placement.nodes == ("large", "free", "small")
 
 
 def test_tensor_parallel_engines_are_counted_by_node(gpus):
@@ -61,18 +61,18 @@ def test_tensor_parallel_engines_are_counted_by_node(gpus):
 def test_a_given_number_of_engines_shrinks_after_a_loss_and_is_restored(gpus):
     session = placed(APART, "rollout.engines=8", "train.workers=2")
     del gpus["small"]
-    assert session.follow_nodes() and session.placement.engines == 6
+    assert session.room.follow_nodes() and session.placement.engines == 6
     gpus["new"] = 2
-    assert session.follow_nodes() and session.placement.engines == 8
+    assert session.room.follow_nodes() and session.placement.engines == 8
     gpus["unneeded"] = 8
-    assert not session.follow_nodes()
+    assert not session.room.follow_nodes()
 
 
 def test_a_given_number_of_trainers_is_waited_for(gpus):
     session = placed("train.workers=8")
     del gpus["large"]
     with pytest.raises(ResourceError, match=r"did not join within 0 s \(ray.wait_s\)"):
-        session.follow_nodes()
+        session.room.follow_nodes()
 
 
 def test_the_autoscaler_is_asked_for_whole_gpus_also_after_a_loss(gpus, monkeypatch):
@@ -82,13 +82,13 @@ def test_the_autoscaler_is_asked_for_whole_gpus_also_after_a_loss(gpus, monkeypa
     )
     session = placed("train.workers=1", "ray.scales_to=[{count: 4, resources: {CPU: 16, GPU: 8}}]")
     del gpus["large"]
-    assert session.follow_nodes() and [bundle["GPU"] for bundle in asked[-1]] == [1] * 10
+    assert session.room.follow_nodes() and [bundle["GPU"] for bundle in asked[-1]] == [1] * 10
 
 
 def test_with_overlap_a_run_moves_only_while_it_is_idle(gpus):
     session = placed("raft.overlap=true")
     del gpus["small"]
-    assert not session.follow_nodes() and session.follow_nodes(idle=True)
+    assert not session.room.follow_nodes() and session.room.follow_nodes(idle=True)
 
 
 def test_a_stage_is_repeated_only_if_the_nodes_have_changed(gpus):

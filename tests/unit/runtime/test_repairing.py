@@ -3,18 +3,17 @@
 from types import SimpleNamespace
 
 import pytest
-from haloforge.runtime.sampling.judging import DatasetVerifiers
 
 from haloforge.config import load_settings
 from haloforge.errors import InfraError
 from haloforge.rollout.settings import sampling_of
 from haloforge.runtime import prompts
-from haloforge.runtime.sampling import committing, ray_data_pass, repairs
+from haloforge.runtime.sampling import committing, dataset, repairs
 from haloforge.runtime.sampling.engine_source import generate_and_judge
 from haloforge.runtime.sampling.source import SamplingJob
 from haloforge.schema import Outcome
 from haloforge.store.repairs import REPAIRS, attempt_folder, read_repairs
-from haloforge.store.shards import read_judged
+from haloforge.store.shards import Judged, read_judged
 from haloforge.tasks import chat
 from tests.support.builders.raft_runs import Row, problem, stored, tables
 from tests.support.builders.results import POLICY
@@ -51,12 +50,8 @@ class Machine:
         for name, value in stand_ins.items():
             module = next(each for each in (prompts, committing, chat) if hasattr(each, name))
             monkeypatch.setattr(module, name, value)
-        for name, value in {
-            "ray": SimpleNamespace(put=lambda value: value),
-            "rollout_stage": lambda numbers, pool, requests, *others, **_: (numbers, requests),
-        }.items():
-            monkeypatch.setattr(ray_data_pass, name, value)
-        monkeypatch.setattr(DatasetVerifiers, "judge", self.judged)
+        self.session.verifiers.start = lambda count: []
+        monkeypatch.setattr(dataset.SamplingPass, "blocks", lambda each: self.judged(each))
         monkeypatch.setattr(repairs, "render_prompt", stand_ins["render_prompt"])
 
     def go(self, attempts=3):
@@ -67,9 +62,9 @@ class Machine:
             generate_and_judge(self.session, job)
             repairs.repair_and_judge(self.session, job, attempts)
 
-    def judged(self, sampled, *others, **named):
-        numbers, requests = sampled
-        for number in numbers.tolist():
+    def judged(self, this_pass):
+        requests = this_pass.requests
+        for number in this_pass.numbers.tolist():
             if not self.left:
                 raise InfraError("the engines are gone")
             self.left -= 1
@@ -79,15 +74,15 @@ class Machine:
             self.prompts[key] = requests.prompt(number).token_ids[0]
             sample, verdict = self.verdict(key)
             assert sample["sample_id"] == asked["sample_id"]
-            yield tables(sample | asked, verdict)
+            yield dataset.Block(tables(sample | asked, verdict)[0], [verdict], [])
 
     def verdict(self, key):
         lost = Outcome.INFRA_ERROR if key in self.lost else None
         return stored(Row(*key, 1.0 if key in RIGHT else 0.7, outcome=lost), 1)
 
     def judged_again(self, session, title, verify, problems, rows, total):
-        for row in rows():
-            yield row, self.verdict((row["problem_id"], row["index"]))[1]
+        for row in rows:
+            yield Judged(row, self.verdict((row["problem_id"], row["index"]))[1])
 
     def attempt(self, number):
         """The parent of each sample, by problem and index."""

@@ -46,9 +46,9 @@ def test_trainers_that_cannot_leave_a_shared_gpu_do_not_stay(setting):
 
 def test_an_engine_leaves_room_for_a_resting_trainer(tiny_model):
     session = Session(short())
-    session._placement = placement_for(Cluster(16, 1, 16), short())
-    session.gpu_memory_gb = lambda: 40.0
-    left = session._left_to_trainers(resolve_policy(str(tiny_model)))
+    session.room._placement = placement_for(Cluster(16, 1, 16), short())
+    session.room.gpu_memory_gb = lambda: 40.0
+    left = session.trainers.resting_share(resolve_policy(str(tiny_model)))
     assert left == pytest.approx(2 / 40, abs=1e-3)
     spec = EngineSpec(resolve_base(str(tiny_model)), short().rollout, (), left_to_trainers=left)
     assert engine_arguments(spec, on_cpu=False)["gpu_memory_utilization"] == 0.92 - left
@@ -64,14 +64,15 @@ def test_trainers_end_if_engines_cannot_wake_beside_them(capsys):
         return 1.5
 
     session, engines = Session(short()), SimpleNamespace(engines=[1], set_policy=set_policy)
-    session.trainer_pool = trainers
-    assert session._set_policy(engines, "next") == 1.5 and not trainers.persists
+    session.trainers.pool = trainers
+    session.room._placement = placement_for(Cluster(16, 1, 16), short())
+    assert session.engines._set_policy(engines, "next") == 1.5 and not trainers.persists
     assert (
         "is retried with the trainers' GPU memory freed. The trainers now exit after each cycle, "
         "which slows the run. The error was: out of memory" in capsys.readouterr().err
     )
     with pytest.raises(InfraError):
-        session._set_policy(engines, "broken")
+        session.engines._set_policy(engines, "broken")
 
 
 def test_only_the_copies_of_one_policy_are_deleted(tmp_path, monkeypatch):

@@ -11,6 +11,7 @@ from haloforge.train.metrics import StepMetrics
 from haloforge.train.settings import TrainSettings
 from haloforge.train.trainer import RUN_ID
 from tests.support.fakes.session import FakeSession
+from tests.support.updates import update_policy
 
 
 def on(gpus, trainers=None):
@@ -52,13 +53,12 @@ def stopped(tmp_path, monkeypatch):
 
     def begin(gpus):
         session = FakeSession()
-        session.ran_out_of_memory, session.gpu_memory_gb = False, lambda: None
-        session.sleep_engines, session.room_for_trainers = lambda: None, lambda: on(gpus)
-        session.has_reported_layers, session.tokenizer = True, lambda _: None
+        session.room.gpu_memory_gb, session.room_for_trainers = lambda: None, lambda: on(gpus)
+        session.trainers.has_reported_layers, session.tokenizer = True, lambda _: None
         policy = SimpleNamespace(base=SimpleNamespace(path=None), adapter=None)
         rows, target = [{}] * 10_000, tmp_path / "final"
         with pytest.raises(InfraError) as raised:
-            policy_update.update_policy(session, policy, rows, target, TrainSettings(), "sft", "")
+            update_policy(session, policy, rows, target, TrainSettings(), "sft", "")
         return int(str(raised.value))
 
     monkeypatch.setattr(policy_update, "run_training", train)

@@ -7,8 +7,8 @@ from fractions import Fraction
 import pytest
 
 import haloforge
-from haloforge.tasks import format_5
 from haloforge.tasks.forms.cases import judge_fields
+from haloforge.verify.converted_calls import _COMPARE_NUMBERS_IN_FORMAT_5, COMPARE_NUMBERS
 
 
 def fields_for(wanted):
@@ -57,8 +57,8 @@ def test_a_float_matches_an_integer_only_if_their_exact_values_are_close():
 
 @pytest.mark.compiler
 def test_tests_that_an_earlier_release_prepared_are_corrected_when_they_judge():
-    with format_5.reading():
-        row = fields_for(3**35)
+    row = fields_for(3**35)
+    row["test_code"] = row["test_code"].replace(COMPARE_NUMBERS, _COMPARE_NUMBERS_IN_FORMAT_5)
     assert passes(row["test_code"], float(3**35))
     assert haloforge.verify("def f():\n    return 3.0**35", row).outcome == "wrong_answer"
     assert haloforge.verify("def f():\n    return 3**35", row).outcome == "passed"

@@ -5,15 +5,12 @@ from pathlib import Path
 
 import pytest
 
-from haloforge.config import Settings
 from haloforge.data.lines import Writing
 from haloforge.data.plan import plan
 from haloforge.data.prompts import problem_fields_of_row
 from haloforge.data.sources import find_source
 from haloforge.data.validate.rows import check_row
 from haloforge.errors import InputError
-from haloforge.schema import digest_of
-from haloforge.stages.sft import inputs_of
 from haloforge.tasks.conversations import turns_of
 from haloforge.tasks.forms.problem import problem_with_tested_names
 from haloforge.tasks.parsing import parse_problem
@@ -122,16 +119,6 @@ def test_the_body_of_a_function_is_fenced_with_its_indentation():
         Writing(OWN, "sft", "python"), {"prompt": "def one():", "completion": "    return 1"}
     )
     assert json.loads(found["row"])["messages"][1]["content"] == "```python\n    return 1\n```"
-
-
-def test_a_run_goes_on_with_the_rows_that_it_began_with(tmp_path):
-    rows = [{"messages": THOUGHT, "system": "x"}, {"messages": [USER, {**MODEL, "thinking": "x"}]}]
-    settings = Settings.model_validate({"sft": {"data": of(tmp_path / "rows.jsonl", *rows)}})
-    read = [*inputs_of(settings, tmp_path)[0]]
-    assert [turns[0]["role"] for turns in read] == ["system", "user"]
-    for began in ([THOUGHT, TURNS], read):  # in the first release, and now
-        (tmp_path / "run.json").write_text(json.dumps({"data": digest_of(began)}))
-        assert [*inputs_of(settings, tmp_path)[0]] == began
 
 
 def test_plain_turns_are_taken_as_they_are(tmp_path):

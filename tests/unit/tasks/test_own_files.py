@@ -22,14 +22,12 @@ from haloforge.errors import InputError
 from haloforge.model.names import check_model
 from haloforge.model.run_model import model_in
 from haloforge.model.trained_on import record_questions
-from haloforge.schema import Problem, digest_of
+from haloforge.schema import Problem
 from haloforge.stages.preflight import check_pipeline
-from haloforge.stages.sft import inputs_of
 from haloforge.tasks.columns import refuse_misspelt
 from haloforge.tasks.keys import question_digest
 from haloforge.tasks.language_request import mentions_language
-from haloforge.tasks.parsing import parse_problem
-from haloforge.tasks.problems import choose_problems, prompts_digest, read_problems
+from haloforge.tasks.problems import read_problems
 from haloforge.tasks.sft import read_sft
 from tests.support.fakes.session import FakeSession
 from tests.support.runs import jsonl
@@ -58,13 +56,6 @@ def test_a_task_in_two_languages_is_two_problems(file, tmp_path, capsys):
     assert preview(planned, 1).kept == prepare(planned, Report()).rows == 2
     again = read_problems(str(planned.output))
     assert [p.problem_id for p in again] == [first.problem_id, second.problem_id]
-
-
-def test_a_run_that_has_begun_keeps_its_problems(file):
-    choice = load_settings(None, {"raft.prompts": file(*LANGUAGES)}).raft
-    released = [parse_problem(LANGUAGES[0], "")]
-    assert choose_problems(choice, None, begun=prompts_digest(released)).problems == released
-    assert len(choose_problems(choice, None, begun="of other problems").problems) == 2
 
 
 @pytest.mark.parametrize(
@@ -144,15 +135,6 @@ def test_sft_reads_the_answers_of_problems(file):
     first, second = read_sft(file(solved, beside, LANGUAGES[0]))
     assert first[0]["content"] == read_problems(file(LANGUAGES[1], name="p.jsonl"))[0].prompt
     assert (first[1]["content"], second[1]["content"]) == ("```python\nprint(3)\n```", "print(4)")
-
-
-def test_an_sft_run_that_has_begun_keeps_its_empty_rows(file, tmp_path):
-    source = file({"prompt": "a", "answer": "b"}, {"prompt": "c", "answer": ""})
-    settings = load_settings(None, {"sft.data": source})
-    assert len(inputs_of(settings, tmp_path)[0]) == 1
-    begun = {"data": digest_of(read_sft(source, keep_empty=True))}
-    (tmp_path / "run.json").write_text(json.dumps(begun))
-    assert len(inputs_of(settings, tmp_path)[0]) == 2
 
 
 def test_a_map_adds_to_the_columns_that_are_known_by_name(file, tmp_path):

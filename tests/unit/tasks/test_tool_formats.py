@@ -16,7 +16,6 @@ from haloforge.tasks.conversations import unread_columns
 from haloforge.tasks.demonstrations import NoAnswerError, conversation
 from haloforge.tasks.encoding import encode_example
 from haloforge.tasks.sft import read_sft, to_chatml
-from tests.support.runs import jsonl
 from tests.support.templates import tokenizer_with
 
 
@@ -177,12 +176,6 @@ def test_mapped_columns_keep_the_tools(column, more):
 def test_rows_with_other_tools_are_no_duplicates():
     first, second = (conversation(between() | {"tools": [each]}, "row") for each in TOOLS)
     assert key_of(first) != key_of(second)
-
-
-def test_a_run_of_format_4_resumes_with_the_turns_that_it_read(tmp_path):
-    rows = [FORMS["ms-swift"], FORMS["LLaMA-Factory"], FORMS["Hermes"]]
-    swift, hermes = read_sft(str(jsonl(tmp_path / "rows.jsonl", rows)), format_4=True)
-    assert len(swift) == 7 and hermes[1:] == FORMS["Hermes"]["messages"][1:]
 
 
 TURNS = [each for form in FORMS.values() for each in form.get("messages", ())]

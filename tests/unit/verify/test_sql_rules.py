@@ -7,7 +7,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from haloforge.errors import CONSTANT_RESULT
 from haloforge.schema import Limits
 from haloforge.verify.extraction.extract import extract
 from haloforge.verify.limits import run_limits
@@ -87,7 +86,7 @@ def test_a_database_without_rows_gets_some():
 
 def test_a_reference_that_can_return_nothing_is_at_fault():
     found = verdict(f"{TITLES} WHERE pages > 500", f"{TITLES} WHERE 0")
-    assert (found["outcome"], found["diagnostics"]) == ("problem_error", CONSTANT_RESULT)
+    assert (found["outcome"], found["cause"]) == ("problem_error", "constant_result")
 
 
 def variations_of(source, reference):

@@ -11,7 +11,7 @@ from haloforge.errors import InputError
 from haloforge.store.problems_table import write_problems
 from haloforge.store.shards import ShardWriter, archive_corrupt, compact, read_judged
 from haloforge.view.columns import read_shard
-from haloforge.view.filters import Filter, Finder, find
+from haloforge.view.filters import Filter, cached_finder, find
 from haloforge.view.index import Index
 from haloforge.view.lineage import lineage
 from haloforge.view.pages import Pages
@@ -171,8 +171,8 @@ def test_filters_meet(tmp_path):
     assert len(find(table, Filter(min_reward=1e39)).rows) == 0
     one = find(table, Filter(outcomes=("passed",)))
     assert one.outcomes == find(table, Filter()).outcomes, "what the other outcomes would be"
-    finder = Finder(keep=1)
-    assert finder.find(table, Filter()) is finder.find(table, Filter())
+    finder = cached_finder()
+    assert finder(table, Filter()) is finder(table, Filter())
 
 
 @pytest.mark.parametrize(

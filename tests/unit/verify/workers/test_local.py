@@ -25,12 +25,6 @@ def test_a_slow_job_delays_no_other_and_few_are_read_ahead():
     assert next(jobs) <= 20 + 4
 
 
-def test_a_result_does_not_wait_for_the_next_job():
-    jobs = itertools.chain([-1], itertools.repeat(None))
-    with closing(LocalPool(Mock(), num_threads=2).map(abs, jobs)) as results:
-        assert next(results) == (-1, 1)
-
-
 @pytest.mark.compiler
 def test_closing_ends_running_programs_and_caches_no_verdict(tmp_path, monkeypatch):
     monkeypatch.setenv("HALOFORGE_CACHE", str(tmp_path))

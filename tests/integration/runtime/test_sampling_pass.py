@@ -4,28 +4,29 @@ the fleet into shards, and nothing is lost or done twice, whatever dies.
 Sleeping actors stand for the engines.
 """
 
+from threading import Event, Timer
 from types import SimpleNamespace
 
 import numpy as np
 import psutil
 import pytest
 import ray
-from haloforge.rollout.stage import Requests, rollout_stage
-from haloforge.schema.sample_blocks import samples_of
 from ray.data import DataContext
-from ray.exceptions import WorkerCrashedError
 
 from haloforge.config import load_settings
-from haloforge.errors import InfraError
+from haloforge.errors import InfraError, ProcessDiedError, StoppedError
+from haloforge.rollout.budget import Budget
 from haloforge.rollout.dispatch import Dispatch
 from haloforge.rollout.engine import Prompt
+from haloforge.rollout.requests import Requests
 from haloforge.rollout.settings import Sampling
+from haloforge.runtime.sampling import dataset
 from haloforge.runtime.sampling.engine_source import generate_and_judge
 from haloforge.runtime.sampling.source import SamplingJob
 from haloforge.schema import Problem, sample_id
 from haloforge.store.shards import read_judged
 from haloforge.system.placement import Fleet
-from tests.support.blocks import samples_in
+from haloforge.verify.workers.pool import new_assignment
 from tests.support.fakes.session import FakeSession
 from tests.support.fakes.sleeping_engine import (
     DEADLY,
@@ -35,9 +36,10 @@ from tests.support.fakes.sleeping_engine import (
     SleepingEngine,
     pool_of,
 )
-from tests.support.fleets import SCRIPTED
-from tests.support.processes import family, living, names
+from tests.support.fleets import SCRIPTED, scripted
+from tests.support.processes import family, living, names, wait_until
 from tests.support.stored_run import elsewhere
+from tests.support.streams import answered
 
 pytestmark = [pytest.mark.ray, pytest.mark.compiler, pytest.mark.usefixtures("local_ray")]
 SAMPLING = Sampling(temperature=0.0, top_p=1.0, max_tokens=8, stop_at_fence=False)
@@ -49,19 +51,33 @@ def pool(local_ray):
     return pool_of([engine.remote(), engine.remote()])
 
 
-def drawn(pool, sleeps, numbers=None, samples=1):
-    """The samples of problems 0, 1 and so on, each of which makes an engine sleep so long."""
-    names = [f"p{number}" for number in range(len(sleeps))]
-    requests = Requests("run", 1, names, samples, [Prompt([sleep]) for sleep in sleeps])
-    asked = np.arange(len(requests)) if numbers is None else np.array(numbers)
-    return samples_in(rollout_stage(asked, pool, ray.put(requests), SAMPLING))
+@pytest.fixture(scope="module")
+def blocks(pool, tmp_path_factory):
+    """The blocks of a pass over problems 0, 1 and so on, which make an engine sleep so long."""
+    session = FakeSession(fleet=Fleet(2, 2, 0.1))
+    assignment = new_assignment(scripted(tmp_path_factory.mktemp("verifier")))
+
+    def run(sleeps, numbers=None, samples=1):
+        names = [f"p{number}" for number in range(len(sleeps))]
+        requests = Requests("run", 1, names, samples, [Prompt([sleep]) for sleep in sleeps])
+        asked = np.arange(len(requests)) if numbers is None else np.array(numbers)
+        problems = {name: Problem(problem_id=name, prompt="?", language="none") for name in names}
+        workers = pool, SAMPLING, Budget(), session.verifiers.start(1), assignment
+        return dataset.SamplingPass("toy", asked, requests, problems, *workers).blocks()
+
+    yield run
+    session.verifiers.release()
+
+
+def drawn(blocks, *arguments, **named):
+    return (row for block in blocks(*arguments, **named) for row in block.samples.to_pylist())
 
 
 @pytest.mark.timeout(180)
-def test_a_slow_answer_holds_nothing_up(pool):
+def test_a_slow_answer_holds_nothing_up(pool, blocks):
     sleeps = [HELD_BACK] + [20] * 60
     came = []
-    for row in drawn(pool, sleeps):
+    for row in drawn(blocks, sleeps):
         came.append(row["problem_id"])
         assert row["completion"] == f"slept {sleeps[int(came[-1][1:])]}"
         if len(came) == 60:  # held up, the fast ones would wait for this for ever
@@ -70,8 +86,8 @@ def test_a_slow_answer_holds_nothing_up(pool):
     assert came[-1] == "p0"
 
 
-def test_samples_know_their_request(pool):
-    rows = list(drawn(pool, [5, 6, 7], [1, 2, 5, 6, 8], samples=3))
+def test_samples_know_their_request(blocks):
+    rows = list(drawn(blocks, [5, 6, 7], [1, 2, 5, 6, 8], samples=3))
     found = {(row["problem_id"], row["index"]): row for row in rows}
     assert found.keys() == {("p0", 1), ("p0", 2), ("p1", 2), ("p2", 0), ("p2", 2)}
     for (problem, index), row in found.items():
@@ -79,47 +95,67 @@ def test_samples_know_their_request(pool):
         assert row["completion"] == f"slept {5 + int(problem[1:])}"
 
 
-def test_other_streams_of_this_process_keep_their_blocks(pool):
+def test_other_streams_of_this_process_keep_their_blocks(blocks):
     usual = DataContext.get_current().copy()
     assert usual.target_max_block_size != 1, "set by none before"
-    assert len(list(drawn(pool, [10, 10]))) == 2
+    assert len(list(drawn(blocks, [10, 10]))) == 2
     now = DataContext.get_current()
     assert now.target_max_block_size == usual.target_max_block_size
     ahead = "_max_num_blocks_in_streaming_gen_buffer"
     assert getattr(now, ahead) == getattr(usual, ahead)
 
 
-def test_fast_answers_travel_together(pool):
+def test_fast_answers_travel_together_with_their_verdicts(blocks):
     """Or the driver would be busy with blocks: a hundred a second are its limit."""
-    requests = Requests("run", 1, ["p"], 400, [Prompt([1])])
-    stage = rollout_stage(np.arange(400), pool, ray.put(requests), SAMPLING)
-    blocks = [block for bundle in stage.iter_internal_ref_bundles() for block in bundle.blocks]
-    assert sum(len(samples_of(ray.get(block.ref))) for block in blocks) == 400
-    assert len(blocks) < 100
+    found = [*blocks([1], samples=400)]
+    assert sum(block.samples.num_rows for block in found) == 400 and len(found) < 100
+    for block in found:
+        assert block.samples["sample_id"].to_pylist() == [v["sample_id"] for v in block.verdicts]
+    assert len({work.actor for block in found for work in block.work}) == 2
 
 
-def test_a_killed_proxy_ends_the_stage_and_asks_for_nothing_again(pool):
+def test_teams_have_their_own_verifiers(blocks, monkeypatch):
+    monkeypatch.setattr(dataset, "_TEAM_ENGINES", 1)
+    found = [block for block in blocks([1, 1], samples=50) if block.verdicts]
+    pairs = {
+        (block.verdicts[0]["problem_id"], work.actor) for block in found for work in block.work
+    }
+    assert len(pairs) == len({actor for _, actor in pairs}) == 2
+
+
+def test_a_killed_task_ends_the_pass_and_asks_for_nothing_again(blocks):
     came = set()
 
     def take():
-        for row in drawn(pool, [200] * 120):
+        for row in drawn(blocks, [200] * 120):
             came.add(int(row["problem_id"][1:]))
             if len(came) == 10:
-                kill_a_proxy()
+                tasks()[0].kill()
 
-    with pytest.raises(WorkerCrashedError):
+    with pytest.raises(ProcessDiedError):
         take()
     assert 10 <= len(came) < 120
     left = sorted(set(range(120)) - came)
-    rest = [int(row["problem_id"][1:]) for row in drawn(pool, [200] * 120, left)]
+    rest = [int(row["problem_id"][1:]) for row in drawn(blocks, [200] * 120, left)]
     assert sorted(rest) == left
 
 
-def kill_a_proxy():
+def tasks():
     running = living(family(psutil.Process().pid))
-    proxies = [p for p in running if "MapBatches(sample)" in names([p])]
-    proxies[0].kill()
-    return proxies[0].pid
+    return [each for each in running if "MapBatches(sample_and_verify)" in names([each])]
+
+
+def test_a_pass_without_answers_can_be_stopped(tmp_path, monkeypatch):
+    prompts = [Prompt([HELD_BACK])]
+    monkeypatch.setattr("haloforge.runtime.sampling.engine_source._prompts", lambda *_: prompts)
+    pool = pool_of([engine(0)])
+    session = FakeSession(fleet=Fleet(1, 1, 0.1), engines=lambda _: pool)
+    problems, stop = [Problem(problem_id="p", prompt="?", language="python")], Event()
+    job = SamplingJob(pool.policy, problems, 2, SAMPLING, "run", 1, tmp_path, "toy", stop=stop)
+    Timer(3, stop.set).start()
+    with pytest.raises(StoppedError):
+        generate_and_judge(session, job)
+    assert wait_until(lambda: not tasks(), 30)
 
 
 def engine(max_restarts, **kwargs):
@@ -134,15 +170,14 @@ def dispatched(engines, prompts, timeout_s=60, window=4):
         return Prompt([prompts[number], number])
 
     dispatch = Dispatch[int](engines, pool_of(engines).policy, SAMPLING, timeout_s, prompt)
-    groups = dispatch.results(range(len(prompts)), window)
-    return [number for group in groups for number, _ in group]
+    return [*answered(dispatch, len(prompts), window)]
 
 
 def test_what_a_dead_engine_had_under_way_comes_again_and_nothing_else():
     only = engine(1)
     # The first request holds one of two places, so each other one waits for the answer before it.
-    answered = dispatched([only], [HELD_BACK, 10, 10, 10, DEADLY, 10, 10], window=2)
-    assert sorted(answered) == list(range(7))
+    came = dispatched([only], [HELD_BACK, 10, 10, 10, DEADLY, 10, 10], window=2)
+    assert sorted(came) == list(range(7))
     assert sorted(ray.get(only.asked.remote())) == [0, 4, 5, 6]
     assert pool_of([only]).restarts() == 1
 
@@ -172,22 +207,9 @@ def test_requests_of_one_prompt_go_to_one_engine():
     shared = [Prompt([20, number]) for number in range(4)]
     policy = pool_of(engines).policy
     dispatch = Dispatch[int](engines, policy, SAMPLING, 60, lambda number: shared[number // 8])
-    answered = [number for group in dispatch.results(range(32), 16) for number, _ in group]
-    assert sorted(answered) == list(range(32))
+    assert sorted(answered(dispatch, 32, 16)) == list(range(32))
     asked = [set(ray.get(each.asked.remote())) for each in engines]
     assert all(asked) and not asked[0] & asked[1], "a prompt was computed by two engines"
-
-
-def test_dispatches_that_begin_elsewhere_use_all_engines_alike():
-    """None knows of the others' requests, and has fewer under way than there are engines."""
-    engines = [engine(0) for _ in range(6)]
-    policy = pool_of(engines).policy
-    for first in range(6):
-        dispatch = Dispatch[int](
-            engines, policy, SAMPLING, 60, lambda number: Prompt([20, number]), first
-        )
-        assert sum(len(group) for group in dispatch.results(range(2), 2)) == 2
-    assert [len(ray.get(each.asked.remote())) for each in engines] == [2] * 6
 
 
 KILLS = 77  # what the engine sleeps for the answer that kills each verifier of it
@@ -208,8 +230,8 @@ def test_every_sample_is_judged_or_given_up_and_those_again_the_next_time(
     sleeps = {problem.problem_id: 10 for problem in problems} | {"p3": KILLS}
     prompts = [Prompt([sleep]) for sleep in sleeps.values()]
     monkeypatch.setattr("haloforge.runtime.sampling.engine_source._prompts", lambda *_: prompts)
-    monkeypatch.setattr("haloforge.runtime.sampling.judging.PASS_ROWS", 8)  # two passes
-    monkeypatch.setattr("haloforge.rollout.stage._WINDOWS_PER_PASS", 0)
+    monkeypatch.setattr(dataset, "_MIN_PASS_REQUESTS", 8)  # two passes
+    monkeypatch.setattr(dataset, "_WINDOWS_PER_PASS", 0)
     fencing = ray.remote(FencingEngine).options(num_cpus=0, max_concurrency=100).remote()
     session = FakeSession(
         settings=settings,
@@ -231,8 +253,8 @@ def test_every_sample_is_judged_or_given_up_and_those_again_the_next_time(
         assert row.verdict["sample_id"] == row.sample["sample_id"]
 
     folder = elsewhere(monkeypatch, tmp_path)
-    session.settings = own_settings(tmp_path / "mild.py", SCRIPTED)
-    session.engines = lambda _: pytest.fail("a sample was drawn again")
+    session.use_settings(own_settings(tmp_path / "mild.py", SCRIPTED))
+    session.engines.load = lambda _: pytest.fail("a sample was drawn again")
     generate_and_judge(session, SamplingJob(policy, problems, 2, SAMPLING, "run", 1, folder, "toy"))
     again = list(read_judged(folder))
     assert [row.sample for row in again] == [row.sample for row in judged]
