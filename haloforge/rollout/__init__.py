@@ -1,8 +1,8 @@
 """Generates completions with inference engines (vLLM or transformers) that run as Ray actors.
 
-Read `engine.py` first, which defines what an engine does. A request then passes through `stage.py`
-(the Ray Data stage), `dispatch.py` (which chooses an engine) and `actor.py` (which holds one
-engine). `pool.py` starts and controls the actors, and `settings.py` has their settings.
+Read `engine.py` first, which defines what an engine does. A request (`requests.py`) then passes
+through `dispatch.py`, which chooses an engine, and `actor.py`, which holds one. `pool.py` starts
+and controls the actors, and `settings.py` has their settings.
 
 The other files are grouped as follows:
 - Engines: `vllm_*.py`, `transformers_engine.py`, and `cpu/` for vLLM on CPUs.

@@ -36,8 +36,8 @@ class VerifySettings(Section):
     path: str | None = None
     """Folders to search for compilers before the system's folders, separated as in PATH."""
     actors: int | None = Field(None, gt=0)
-    """Fixed number of verifier actors. If null, the number scales with the load between
-    `min_actors` and `max_actors`."""
+    """Fixed number of verifier actors. If null, there is one for every eight samples of the largest
+    stage so far, between `min_actors` and `max_actors`."""
     min_actors: int | None = Field(None, gt=0)
     """Minimum number of verifier actors. If null, it is 1."""
     max_actors: int | None = Field(None, gt=0)

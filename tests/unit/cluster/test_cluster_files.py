@@ -296,7 +296,8 @@ class Lean(importlib.machinery.PathFinder):
 
 sys.meta_path[:] = [Lean if f is importlib.machinery.PathFinder else f for f in sys.meta_path]
 import haloforge.data.prepare, haloforge.data.show, haloforge.data.split
-import haloforge.data.validate.validate, haloforge.runtime.sampling.dataset, haloforge.train.examples
+import haloforge.data.validate.validate, haloforge.train.examples
+import haloforge.runtime.sampling.dataset
 import haloforge.verify.references, haloforge.verify.workers.actor
 from transformers import AutoTokenizer
 print(sorted({modules} & set(sys.modules)))
