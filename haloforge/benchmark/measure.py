@@ -1,8 +1,6 @@
 """Runs a benchmark: generates and judges samples, and then computes compile@k and pass@k.
 
-Start with `benchmark`. `output_folders` chooses where the results go.
-
-A `ServedPolicy` is behind an OpenAI-compatible server.
+Start with `benchmark`.
 """
 
 from collections.abc import Mapping, Sequence

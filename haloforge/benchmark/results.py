@@ -3,9 +3,8 @@
 docs/benchmark.md explains the measures. The JSON Schema is `results.schema.json` beside this file.
 It contains the docstrings of the classes here, which is why they describe their fields.
 
-The interval of an `Estimate` comes from `resamples` bootstrap draws of whole groups of related
-problems. A trivial program compiles but does nothing, like `int main() {}`. `Row` is a frozen
-pydantic model that refuses unknown fields.
+The interval of an `Estimate` comes from `resamples` bootstrap draws of whole groups of
+related problems. A trivial program compiles but does nothing, like `int main() {}`.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence

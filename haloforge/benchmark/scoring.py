@@ -1,9 +1,6 @@
 """Computes the result of a benchmark from its judged samples.
 
 A trivial program, such as `int main(){}`, could not solve any problem.
-
-A verdict's `outcome` is for the code that was extracted from a completion. Its `raw_outcome` is for
-the whole completion, if that was judged too. A sample is lost if either is an infrastructure error.
 """
 
 from collections import Counter, defaultdict

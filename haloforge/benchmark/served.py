@@ -45,7 +45,6 @@ def policy_to_measure(session: Session, name: str | None, resumes: Path | None =
     )
     shown = f"served-{server.backend.model.replace('/', '--')}"
     has_limit = settings.benchmark.max_tokens or "max_tokens" in settings.rollout.model_fields_set
-    # `external_policy` makes a placeholder without files, which supplies the fields of `Policy`.
     return ServedPolicy(
         **vars(external_policy(shown, server.digest)),
         server=server,

@@ -6,8 +6,7 @@ confidence interval. A paired difference compares two models problem by problem.
 tests have `nontrivial_rate` in place of pass@1. It is the fraction of samples that compile and are
 not trivial. A trivial program prints nothing, or ignores its input.
 
-A pipeline names its models in the order of training: `base`, `sft`, `raft` and `control`. The
-control continues SFT in place of RAFT, to show whether the reward itself helped.
+The control continues SFT in place of RAFT, to show whether the reward itself helped.
 """
 
 from collections.abc import Mapping

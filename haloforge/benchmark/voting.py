@@ -1,8 +1,7 @@
 """Majority voting by execution: among a problem's SQL queries, the most common result wins.
 
-A `Judged` row pairs a sample, which is one generated query, with its verdict. The verdict's
-`result_hash` is a digest of the rows that the query returned. Samples with an UNSCORED outcome
-could not be judged, and get no vote.
+A `Judged` row pairs a sample, which is one generated query, with its verdict. Samples
+with an UNSCORED outcome could not be judged, and get no vote.
 """
 
 from collections import Counter, defaultdict

@@ -1,8 +1,6 @@
 """The `halo-forge benchmark` commands, which evaluate models and compare their results.
 
-`run` evaluates on any set of problems, and `eval` on suites, which are standard benchmarks such as
-HumanEval. `setting("section.key", ...)` declares a click option that overrides that setting. `show`
-prints a result as JSON or as text. Imports are deferred so that `--help` starts quickly.
+Imports are deferred so that `--help` starts quickly.
 """
 
 from collections.abc import Callable, Mapping, Sequence

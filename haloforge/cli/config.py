@@ -46,13 +46,10 @@ def config_command(
 
         settings = settings_of(**given)
         tree = settings.model_dump(mode="json")
-        # `show` prints the first function's result as JSON with --json, and else the second's text.
         show(as_json, lambda: tree, lambda: resolved_yaml(settings).rstrip())
         return
     from haloforge.config.described import described
 
-    # `described` lists every setting with its key, type (`kind`), default and description
-    # (`about`).
     matches = [
         setting
         for setting in described()

@@ -1,8 +1,4 @@
-"""The `halo-forge data` group, and its commands `prepare` and `validate`.
-
-`shared_options` adds --config, --set (`assignments`), --address (of a Ray cluster) and --fresh.
-`show` prints a result as JSON or as text, and calls only the function for the chosen form.
-"""
+"""The `halo-forge data` group, and its commands `prepare` and `validate`."""
 
 import os
 from dataclasses import asdict
@@ -398,7 +394,6 @@ def validate_command(
             findings = validate(session, inputs, rules, settings.model, against, fix_outputs)
     else:
         to_stderr(f"Validating {', '.join(files)} ...")
-        # `InProcessSession` stands in for a Ray session, and does the work in this process.
         findings = validate(
             InProcessSession(settings), inputs, rules, settings.model, against, fix_outputs
         )

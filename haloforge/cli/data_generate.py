@@ -1,8 +1,6 @@
 """The `halo-forge data generate` command, which has an LLM write problems and solutions.
 
-This file only parses the options and prints the results. The work is done by
-`data/generate/generate.py`, which is imported as `command`. A backend is the API that serves the
-LLM.
+This file only parses the options and prints the results.
 """
 
 from collections.abc import Iterator

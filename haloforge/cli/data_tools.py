@@ -1,9 +1,8 @@
 """The `halo-forge data` commands `split`, `show`, `prompts` and `sql-prompt`.
 
-The shared decorators add flags such as `--config` and `--set`, which `settings_of` turns into
-settings. `data_processing_report` yields a progress reporter, and starts Ray if the input needs it.
-`show` prints a result either as JSON, from a `*_tree` function, or as text. Slow modules are
-imported inside the commands, so that `--help` appears at once.
+The shared decorators add flags such as `--config` and `--set`, which `settings_of`
+turns into settings. Slow modules are imported inside the commands, so that `--help`
+appears at once.
 """
 
 from pathlib import Path

@@ -58,7 +58,6 @@ def doctor_command(run: bool, parts: tuple[str, ...], as_json: bool, **options: 
     from haloforge.doctor.finding import Status
     from haloforge.errors import ResourceError
 
-    # `prove` trains and samples with a real model, while `examine` only inspects the machine.
     checks = prove(settings, parts or PARTS) if run or parts else examine(settings)
     # Secrets are masked in the text that says what each check found.
     findings = [replace(each, found=redacted(each.found)) for each in checks]

@@ -1,8 +1,6 @@
 """The `halo-forge env` commands, which install and list the libraries that programs may use.
 
-`env prepare` either builds an environment from manifests, such as a requirements.txt, or builds all
-that a file of SWE-bench-style tasks needs. A task is ready if its known solution passes its tests
-in its environment.
+A task is ready if its known solution passes its tests in its environment.
 """
 
 from pathlib import Path
@@ -148,7 +146,6 @@ def prepare(
     from haloforge.environments.installers.project import ProjectOptions
     from haloforge.environments.prepare import prepare_environment
 
-    # `places` says where this machine's compilers and Python are.
     places = settings_of(config, assignments, address=None).verify.places()
     options = ProjectOptions(
         extras, requirements, build=not no_build, lock=not no_lock, without=without

@@ -225,7 +225,6 @@ def _point_to_logs(of_ray: bool) -> None:
     """
     # If the log module was never imported, no run has started.
     module = sys.modules.get("haloforge.observe.log")
-    # `attached` returns the logging handler that writes the run's log file, if there is one.
     log = module.attached() if module is not None else None
     if log is not None and log.path is not None and log.path.exists():
         if last := log.last():

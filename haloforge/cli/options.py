@@ -1,7 +1,7 @@
 """Options that several commands share, and the conversion of flags to settings.
 
-`setting("raft.cycles", ...)` declares a flag whose click parameter is `raft__cycles`. A command
-passes such parameters to `settings_of`, which merges them with --config and --set.
+A command passes such parameters to `settings_of`, which merges them with --config and
+--set.
 """
 
 import sys

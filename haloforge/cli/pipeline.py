@@ -1,8 +1,6 @@
 """The commands `halo-forge pipeline` and `halo-forge demo`.
 
-A pipeline runs supervised fine-tuning (SFT) and then reward-ranked fine-tuning (RAFT), with
-benchmarks before and after. The demo is a pipeline with a bundled recipe, which is a YAML file of
-settings. Imports are inside the functions, so that `--help` starts quickly.
+Imports are inside the functions, so that `--help` starts quickly.
 """
 
 from typing import TYPE_CHECKING, Any

@@ -1,8 +1,4 @@
-"""The `halo-forge plan` command, which estimates a run's memory, disk space and time.
-
-`@setting` declares an option that overrides one setting. `settings_of` merges such options with
---config and --set.
-"""
+"""The `halo-forge plan` command, which estimates a run's memory, disk space and time."""
 
 from pathlib import Path
 from typing import Any

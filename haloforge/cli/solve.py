@@ -99,6 +99,5 @@ def solve_command(
             f"no change passes the tests{consequence}; raise --samples to allow more attempts"
         )
     if apply:
-        # `project_tree` has the files as they were when the snapshot was made.
         apply_changes(folder, project_tree(problem.project or ""), best.changes)
         to_stderr(f"applied to {folder}")

@@ -1,7 +1,4 @@
-"""Maps stage names to commands, for the entry scripts in `jobs/` and for `halo-forge submit`.
-
-A stage is a one-word name for a command, such as `sft` for `halo-forge sft train`.
-"""
+"""Maps stage names to commands, for the entry scripts in `jobs/` and for `halo-forge submit`."""
 
 import sys
 from collections.abc import Sequence

@@ -1,8 +1,4 @@
-"""Starts Ray for a command that needs it, and prints a message before the slow imports.
-
-A `Session` connects to Ray, or starts it, and owns the command's workers. `names_cluster` says
-whether the user gave the address of an existing Ray cluster.
-"""
+"""Starts Ray for a command that needs it, and prints a message before the slow imports."""
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

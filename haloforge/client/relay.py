@@ -1,7 +1,7 @@
 """Lets processes on any node send requests to an LLM server through the Ray driver's client.
 
-The API key and the log of answers never leave the driver, and no request is sent after the driver
-has died. A request's `name` is its unique id.
+The API key and the log of answers never leave the driver, and no request is sent after
+the driver has died.
 """
 
 import asyncio

@@ -3,9 +3,8 @@
 It uses aiohttp instead of OpenAI's client, which is three times slower. That client's retries also
 cannot share a rate limit, or pause all requests when one reply asks for a pause.
 
-A `Backend` describes the server: its URL, model and API key. `Answers` is the log of replies on
-disk, from which an interrupted command resumes. A `Stage` is a progress bar. `settings.max_tokens`
-is the token budget of all requests together, and `settings.answer_tokens` limits one reply.
+`settings.max_tokens` is the token budget of all requests together, and
+`settings.answer_tokens` limits one reply.
 """
 
 import asyncio

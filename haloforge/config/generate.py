@@ -1,7 +1,5 @@
 """Settings of `data generate`, which has an LLM server write training data. They say how the server
 is queried, and which completions are kept.
-
-A backend is a kind of server, such as `openai` or `ollama`.
 """
 
 from typing import Any

@@ -1,8 +1,7 @@
 """The live progress display on a terminal: one line per stage, with details for running stages.
 
-The stages of a run form a `Tree` of `Node`s. A node is planned until it has a time `began`, and
-then runs until it has a time `ended`. Its `progress` is a `Stage`, which counts units of work, such
-as samples. Stages of other threads are outside the tree, in `tree.aside`.
+The stages of a run form a `Tree` of `Node`s. Stages of other threads are outside the
+tree, in `tree.aside`.
 """
 
 import math

@@ -1,9 +1,6 @@
 """Shows a run's progress on standard error: live on a terminal, as plain lines elsewhere.
 
-A run is a `Tree` of named stages, such as a cycle and its phases, and each stage is a `Node`.
-`Report.running` and `Report.each` begin stages. `Report.stage` also yields a `Stage`, which is
-not a node but its progress counter. Planned stages are announced before they start, so that the
-time left can be estimated.
+Planned stages are announced before they start, so that the time left can be estimated.
 
 Printed text is `redacted`, which hides secrets, and made `visible`, which escapes control
 characters.

@@ -1,11 +1,7 @@
 """Tracks a run's finished, running and planned stages, and estimates the time left.
 
-Each stage is a `Node` in a `Tree`: a cycle, for example, has its phases as children. A stage that
-counts units of work, such as samples, also has a progress counter, the class `Stage`.
-
-A terminal shows a live display that is redrawn in place. Elsewhere, such as in a log, progress is
-printed as plain lines. A stage is planned if it was announced before it starts, which makes it
-possible to estimate the time left in the whole run.
+A terminal shows a live display that is redrawn in place. Elsewhere, such as in a log,
+progress is printed as plain lines.
 """
 
 import time

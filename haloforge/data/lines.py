@@ -1,12 +1,8 @@
 """Converts each row of a data set to the line that `data prepare` writes for it. This code runs in
 Ray's workers.
 
-`write` is the entry point, and it returns the lines without touching a file. Depending on the
-`Purpose`, a line holds a problem, or a conversation for supervised fine-tuning (SFT).
-
-A `Source` describes the data set. Its `entry` is the catalogue's description of the columns and
-splits, and is None for rows in haloforge's own format. Each row is first `Adapted` to a problem and
-a conversation. Either may be a `LeftOut`, which gives the reason why the row has none.
+Depending on the `Purpose`, a line holds a problem, or a conversation for supervised
+fine-tuning (SFT).
 """
 
 import json

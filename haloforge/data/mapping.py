@@ -1,9 +1,8 @@
 """Builds a catalogue entry for files whose columns the user names with `--map`.
 
-The catalogue describes known data sets, and an `Entry` says how to read one. Its adapter converts
-each row to a problem for RAFT, to a conversation for SFT, or to both, and gives `LeftOut` for what
-it cannot make. A field is a name that the adapter knows, such as `prompt`. A column is a name in
-the user's file. `fields` maps fields to columns, and `rows` are a sample of the file's rows.
+The catalogue describes known data sets, and an `Entry` says how to read one. Its
+adapter converts each row to a problem for RAFT, to a conversation for SFT, or to both,
+and gives `LeftOut` for what it cannot make.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -108,7 +107,6 @@ def _test_columns(
     verl's column `extra_info` is read together with its tests, because it may hold code that they
     depend on.
     """
-    # `known_name` gives the name that is read for a data set's own name, such as LiveCodeBench's.
     column_by_field = {known_name(name): name for name in unmapped_columns}
     wanted = {*NAME_COLUMNS, "prelude"}
     if fields.keys().isdisjoint(("tests", "test_code")):

@@ -1,8 +1,8 @@
 """Plans what `data prepare` writes and where, and checks that no needed file is replaced.
 
-The command converts a source, which is a data set from haloforge's catalogue or a user's files, to
-JSON Lines. Its purpose is either `sft` (conversations with answers) or `problems` (prompts, usually
-with tests). Some rows are held out for evaluation, and go to `test.jsonl` beside the output.
+The command converts a source, which is a data set from haloforge's catalogue or a
+user's files, to JSON Lines. Some rows are held out for evaluation, and go to
+`test.jsonl` beside the output.
 
 Each output gets a sidecar, a JSON file beside it that records its origin and the options that made
 it.

@@ -3,9 +3,6 @@
 The input is read only once. The first pass writes the converted lines to a compressed scratch file,
 and keeps about 40 bytes of digests per row in memory. The digests decide which rows are held out.
 The second pass copies each line from the scratch file to its output file.
-
-A `Plan` holds the source and the user's choices. Its `purpose` is "sft" or "problems", and its
-`keep_all` (`--no-test`) holds nothing out. A group is a set of related problems.
 """
 
 import hashlib

@@ -1,8 +1,7 @@
 """`data show`: shows a few rows of a file, and statistics of a random sample of its rows.
 
-The file is read twice: once to choose the sample, and once to compute the facts about each sampled
-row. A row's `place` is its location, such as `data.jsonl, line 7`. Its judge is the way in which
-programs are tested, such as `stdio` for input/output tests.
+The file is read twice: once to choose the sample, and once to compute the facts about
+each sampled row.
 """
 
 from collections import Counter

@@ -1,9 +1,5 @@
 """Finds the files of a data set and its revision, and tells its training files from its test files.
 It also refuses known test data, so that nobody trains on a benchmark by mistake.
-
-The catalogue is haloforge's list of known data sets. Each `Entry` gives a set's origin, the file
-pattern and the use of each split, and how to convert its rows. A copy is the same data set at a
-location that the user gives with `--from`.
 """
 
 import re

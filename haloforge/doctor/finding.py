@@ -1,8 +1,4 @@
-"""Defines a `Finding`, the result of one check or of one step of a `doctor --run` test.
-
-`halo-forge doctor` checks whether this machine can run haloforge, and prints the findings. With
-`--run`, it also runs slower tests with a real model, each of which consists of steps.
-"""
+"""Defines a `Finding`, the result of one check or of one step of a `doctor --run` test."""
 
 import sys
 import time

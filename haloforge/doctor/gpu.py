@@ -1,9 +1,4 @@
-"""Checks this machine's GPUs, their driver, and whether torch can use them.
-
-These checks are part of `halo-forge doctor`. Each returns a `Finding`, which `ok`, `warning` or
-`fault` builds from the check's name, what it found, and any advice, often a command to run. A
-`Driver` is what NVIDIA's driver reports, and is None if there is no such driver.
-"""
+"""Checks this machine's GPUs, their driver, and whether torch can use them."""
 
 import json
 import os

@@ -1,8 +1,5 @@
 """Checks this machine's CPU, memory and disk space, within the limits of its container.
 
-Each check of `halo-forge doctor` returns a `Finding`, which is `ok`, a `warning`, or a `fault` that
-must be fixed. It holds the check's name, what was found, and optional advice.
-
 The `root` parameters name the folder that contains /proc and /sys, so that tests can replace it.
 """
 

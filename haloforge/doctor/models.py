@@ -1,9 +1,4 @@
-"""Checks the caches and the models on this machine's disk, for `halo-forge doctor`.
-
-Each check returns a `Finding`, which `ok`, `warning` and `fault` build from the check's name, what
-was found, and optional advice. BUNDLED names the small default model for CPUs, which is downloaded
-on first use. A pinned model is a short name for a Hugging Face model at a fixed revision.
-"""
+"""Checks the caches and the models on this machine's disk, for `halo-forge doctor`."""
 
 import importlib.util
 import os

@@ -1,9 +1,4 @@
-"""Checks Python and the installed packages against haloforge's requirements and pinned versions.
-
-These are checks of `halo-forge doctor`. Each returns an `ok`, a `warning` or a `fault`, made from
-the check's name, what was found, and optionally a command that fixes it. A stack is one of the
-package's extras `cpu` and `gpu`, whose exact versions are pinned in `pins/`.
-"""
+"""Checks Python and the installed packages against haloforge's requirements and pinned versions."""
 
 import platform
 import re

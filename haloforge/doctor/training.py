@@ -1,11 +1,8 @@
 """Tests whether this machine can train, for the command `doctor --part train`.
 
-It starts one process for each GPU, and takes a few DeepSpeed steps without Ray or vLLM. Each
-`checks.step` block is one check, not an optimizer step. It gives a `Finding`, a line of the report
-with the block's `notes`. An error or a failed `require` makes that finding a fault, and ends the
-test.
-
-A sequence is a list of rows that are packed into one model input.
+It starts one process for each GPU, and takes a few DeepSpeed steps without Ray or vLLM.
+Each `checks.step` block is one check, not an optimizer step. An error or a failed
+`require` makes that finding a fault, and ends the test.
 """
 
 import json
@@ -61,7 +58,6 @@ def prove_training(settings: Settings) -> list[Finding]:
     changes: dict[str, Any] = {"workers": num_workers, "batch_size": size, "micro_batch_size": size}
     if not gpu and not cpu_has_bf16():
         changes["dtype"] = "fp32"
-    # `on` fills in the default settings for a GPU or a CPU.
     train = settings.train.on(gpu).model_copy(update=changes)
     with TemporaryDirectory(prefix="haloforge-doctor-") as folder:
         report = Path(folder, "findings.json")

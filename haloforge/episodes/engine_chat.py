@@ -1,7 +1,7 @@
 """Gets an episode's replies from the run's vLLM engines, and records their tokens.
 
-`EngineAgent` holds what all episodes share, and creates an `EngineChatModel` for each episode.
-Sampled tokens are never tokenized again, so training sees exactly what the model sampled.
+Sampled tokens are never tokenized again, so training sees exactly what the model
+sampled.
 """
 
 from dataclasses import dataclass

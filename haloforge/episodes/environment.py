@@ -1,7 +1,4 @@
-"""The interface of an environment, and the sandbox that an environment may use.
-
-A `Workspace` is a folder of files in a sandbox, in which commands can be run.
-"""
+"""The interface of an environment, and the sandbox that an environment may use."""
 
 from collections.abc import Mapping
 from contextlib import ExitStack

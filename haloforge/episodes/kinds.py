@@ -1,9 +1,4 @@
-"""Chooses the environment for a problem, and adds that environment's instructions to the prompt.
-
-`custom` is the user's own class from `rollout.environment`, which replaces the built-in ones. The
-tool protocol says how the model calls a tool: in code blocks, or in the native format of its chat
-template.
-"""
+"""Chooses the environment for a problem, and adds that environment's instructions to the prompt."""
 
 from haloforge.episodes.protocols import PROTOCOLS
 from haloforge.episodes.shell import ShellEnvironment

@@ -1,7 +1,7 @@
 """Runs an episode in a verifier's thread.
 
-`Episode` holds the conversation and runs the tools. A `ChatModel` writes the replies, using an
-engine or a server, and a `ChatAgent` creates one for each episode.
+A `ChatModel` writes the replies, using an engine or a server, and a `ChatAgent` creates
+one for each episode.
 """
 
 from collections.abc import Callable

@@ -3,8 +3,7 @@
 With `CodeBlocks`, the model writes commands in code blocks. With `NativeCalls`, it uses the
 tool-call format of its chat template.
 
-An environment's method returns None to end the episode. A FormatError means that a reply is
-malformed: the model is shown the message, and gets another turn.
+An environment's method returns None to end the episode.
 """
 
 import json
@@ -149,7 +148,6 @@ class NativeCalls(ToolProtocol):
             self._require_valid_final_reply(text)
             return Step(_assistant_message(text), [], is_final=True)
         parsed = [call._asdict() | {"arguments": _parsed_arguments(call)} for call in calls]
-        # `calls_of` gives the message's field `tool_calls`.
         reply = _assistant_message(text) | _all_encodable(calls_of(parsed))
         results: list[Message] = []
         is_malformed = False

@@ -1,12 +1,8 @@
 """The environment in which a model edits a project through a shell, over several turns.
 
-Such a conversation is an episode. `reset` begins it with a `workspace`, which is a sandbox that
-keeps its files between commands. `close` returns the diff, which the project's tests then judge.
-
-The model has two ways to run commands. If it writes code blocks, `prompt` explains them and `step`
-runs them. If it makes native tool calls, `tool_prompt` explains them and `bash` runs them. A
-FormatError is shown to the model, which then gets another turn. The conventions follow the coding
-agent mini-swe-agent.
+The model has two ways to run commands. If it writes code blocks, `prompt` explains them
+and `step` runs them. If it makes native tool calls, `tool_prompt` explains them and
+`bash` runs them. The conventions follow the coding agent mini-swe-agent.
 """
 
 import re

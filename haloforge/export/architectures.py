@@ -1,8 +1,7 @@
 """The model architectures that haloforge writes as GGUF, and how llama.cpp lays each one out.
 
-GGUF is llama.cpp's file format. Each class describes one architecture to the code that writes the
-file, and its `name` is llama.cpp's name for it. An UnsupportedError names the feature that
-haloforge cannot write. Such a model needs llama.cpp's own converter.
+GGUF is llama.cpp's file format. An UnsupportedError names the feature that haloforge
+cannot write. Such a model needs llama.cpp's own converter.
 """
 
 from typing import Any

@@ -1,9 +1,4 @@
-"""Writes the model card and collects the licence of an exported model.
-
-A policy's `folder` holds what training wrote, and `system` is the system prompt that it was trained
-with. A base model's `digest` is a commit if the model is from the Hugging Face Hub (`is_revision`),
-and `public_id` is then its id there.
-"""
+"""Writes the model card and collects the licence of an exported model."""
 
 import re
 from fnmatch import fnmatch

@@ -1,8 +1,4 @@
-"""Writes a tokenizer into a GGUF file, so that llama.cpp splits text into the same tokens.
-
-The argument `chat` holds the model's tokenizer from transformers, and the ids of the tokens that
-end a reply (`stop_ids`).
-"""
+"""Writes a tokenizer into a GGUF file, so that llama.cpp splits text into the same tokens."""
 
 import json
 import re

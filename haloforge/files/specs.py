@@ -1,8 +1,5 @@
 """Reads the YAML files in which users describe data sets, topics and the like. Errors name the line
 or the field.
-
-The argument `place` says where a text came from, such as a file's path, and begins each error
-message.
 """
 
 from contextlib import suppress

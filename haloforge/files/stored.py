@@ -1,7 +1,7 @@
 """Gives access by index to the rows of a data file in any format, without keeping them in memory.
 
-Plain JSON Lines are read in place by `JsonLines`. Other formats, such as CSV or compressed files,
-are first copied by `Spooled`. Both are `LazyRows`, a sequence that parses a row on each access.
+Plain JSON Lines are read in place by `JsonLines`. Other formats, such as CSV or
+compressed files, are first copied by `Spooled`.
 """
 
 import os

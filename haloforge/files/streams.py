@@ -3,9 +3,6 @@
 Each row is passed on as JSON text, which fits the columns of every data set. It comes with its
 place (file and line), so that errors can name it. Rows keep the order that they have in their
 files, and memory use does not grow with their number.
-
-A file's ending gives its `Format`: how to `decompress` it, how to parse its `rows`, and whether it
-needs random access (`seeking`), as Parquet does.
 """
 
 import io

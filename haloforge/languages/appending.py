@@ -1,8 +1,7 @@
 """Appends tests to a solution in a language that is defined only by a language file.
 
-A language file is a short YAML file with a language's commands and an example program that prints
-42. The joined program must print a secret number to prove that the tests ran to their end. The
-language's syntax is unknown, so the print statement is derived from that example.
+The joined program must print a secret number to prove that the tests ran to their end.
+The language's syntax is unknown, so the print statement is derived from that example.
 """
 
 import re

@@ -1,8 +1,7 @@
 """Defines how Go programs are recognised in a completion, joined with tests, compiled and run.
 
-The methods of `GO` that are used here ignore strings and comments: `masked` blanks them out, and
-`replaced` substitutes a pattern outside them. MultiPL-E is a benchmark that translates HumanEval
-and MBPP into other languages.
+The methods of `GO` that are used here ignore strings and comments: `masked` blanks them
+out, and `replaced` substitutes a pattern outside them.
 """
 
 import re

@@ -1,9 +1,4 @@
-"""Defines how Java code is recognised in a completion, joined with its tests, compiled and run.
-
-`JAVA`, at the end of the file, holds the definition. The functions above it use its methods, which
-all ignore strings and comments. `masked` replaces those with spaces, `replaced` substitutes a
-pattern, and `blocks` returns each outermost match of a pattern with the end of its braces.
-"""
+"""Defines how Java code is recognised in a completion, joined with its tests, compiled and run."""
 
 import re
 
@@ -116,7 +111,6 @@ def _with_tests(code: str, tests: str, number: str) -> str:
         test_classes = {match["name"] for match, _ in classes}
         program = f"{_as_separate_classes(code, tests, test_classes)}\n{tests}"
     else:
-        # `apart` removes the tests' first brace if the solution has closed its method itself.
         program = "\n".join(JAVA.apart(_left_open(code, tests), tests))
     program, num_tuple_imports = re.subn(r"^import org\.javatuples\.\*;\n", "", program, flags=re.M)
     needs_tuples = num_tuple_imports or re.search(rf"\b(?:{'|'.join(TUPLES)})\b", tests)

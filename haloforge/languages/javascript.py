@@ -1,7 +1,4 @@
-"""The definition of JavaScript, which runs on Node.js.
-
-It says how to run a program, and how to find and inspect JavaScript in a model's completion.
-"""
+"""The definition of JavaScript, which runs on Node.js."""
 
 import re
 from functools import partial

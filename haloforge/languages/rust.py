@@ -1,7 +1,5 @@
 """Defines Rust: how programs are compiled, how its code is recognised in a completion, and how a
 solution is joined with its tests.
-
-`RUST.masked` blanks out strings and comments, and `RUST.replaced` substitutes only outside them.
 """
 
 import re

@@ -1,7 +1,7 @@
 """Defines how TypeScript programs are compiled and tested.
 
-The basic definition is loaded from `typescript.yaml`. This module adapts its commands to the
-installed compiler, and adds the code that joins a solution with its tests.
+This module adapts its commands to the installed compiler, and adds the code that joins
+a solution with its tests.
 """
 
 import re

@@ -1,8 +1,8 @@
 """Merges an adapter into its base model, and writes the result as one model.
 
-A plain LoRA adapter is merged one tensor at a time, which needs little memory. An `Update` holds
-the change that the adapter makes to each of its target matrices. If the adapter changes anything
-else, the update is not `complete`, and PEFT merges the whole model instead.
+A plain LoRA adapter is merged one tensor at a time, which needs little memory. If the
+adapter changes anything else, the update is not `complete`, and PEFT merges the whole
+model instead.
 """
 
 import json

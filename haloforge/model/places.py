@@ -1,8 +1,7 @@
 """Finds a model's folder on each node of a cluster, because the driver's paths may not exist there.
 
-A node fetches its own copy once, from object storage or by the base model's name. The same path may
-hold different weights on another node, so digests are compared. A digest identifies a model's
-weights: it is a Hub revision or a hash of files.
+A node fetches its own copy once, from object storage or by the base model's name. The
+same path may hold different weights on another node, so digests are compared.
 """
 
 import shutil

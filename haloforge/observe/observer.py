@@ -1,7 +1,7 @@
 """Passes the events of a run to its log, metrics, trackers and report.
 
-A run consists of stages, such as `sft` and `raft`. A stage may repeat in cycles, and its work is
-divided into phases, such as `train`. The events go to these destinations:
+A stage may repeat in cycles, and its work is divided into phases, such as `train`. The
+events go to these destinations:
 
 - `Metrics` holds the counters and gauges that Ray exports.
 - `Trackers` sends curves to experiment trackers, such as TensorBoard.

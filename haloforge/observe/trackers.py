@@ -1,9 +1,4 @@
-"""Sends training curves to TensorBoard, Weights & Biases and MLflow through one interface.
-
-A run may contain several trainings, such as SFT and then one per cycle of sampling and training.
-`part` names one of them, or a benchmark. Metrics are plotted on one of two x axes: optimizer steps
-or cycles. `tell` is a function that shows a warning to the user.
-"""
+"""Sends training curves to TensorBoard, Weights & Biases and MLflow through one interface."""
 
 import importlib.util
 import json

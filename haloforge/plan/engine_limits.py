@@ -1,7 +1,5 @@
 """Computes two limits that keep a vLLM engine within its GPU memory: the number of concurrent
 sequences, and the kinds of layer that accept LoRA adapters.
-
-A `Shape` holds the model's dimensions, which are read from its config.
 """
 
 from collections.abc import Sequence

@@ -1,8 +1,6 @@
 """Builds a plan: where the workers run, what they need, and whether that fits the nodes.
 
-A plan is an estimate that is made before a run starts. The workers are engines, which sample with
-vLLM, verifiers, which judge the samples, and trainers. A model's shape is its dimensions, from
-which its memory is computed. Trainers persist if their processes stay alive between cycles.
+Trainers persist if their processes stay alive between cycles.
 """
 
 from dataclasses import dataclass, replace

@@ -1,9 +1,8 @@
 """Itemised estimates of a node's host memory (`host`) and disk space (`disk`).
 
-If an engine and a trainer share a GPU, they take turns: the engine "sleeps" during training, and
-the trainer "rests" during sampling. The weights of the idle one may then be in host memory or on
-the disk. The results are `Items`, which map each use to its bytes. The functions take these
-descriptions of a run:
+If an engine and a trainer share a GPU, they take turns: the engine "sleeps" during
+training, and the trainer "rests" during sampling. The weights of the idle one may then
+be in host memory or on the disk. The functions take these descriptions of a run:
 
 - `Shape` has the model's dimensions. `parameters` counts the base model's parameters, `added` the
   LoRA adapter's, `size.trained` the trained ones, and `teacher` those of a model to distil from.

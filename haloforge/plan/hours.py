@@ -5,9 +5,9 @@ measured run says otherwise, to be good enough to train on. Judging overlaps wit
 the slower of the two counts. The time to start engines and trainers and to swap policies is
 included only if the rates come from a measured run.
 
-The stages are those of `halo-forge pipeline`: benchmarks, SFT, RAFT cycles, scores on held-out
-problems, and an optional control, which continues SFT for as long as RAFT took. A `Placement` gives
-the numbers of engines and trainers.
+The stages are those of `halo-forge pipeline`: benchmarks, SFT, RAFT cycles, scores on
+held-out problems, and an optional control, which continues SFT for as long as RAFT
+took.
 """
 
 from dataclasses import dataclass, replace

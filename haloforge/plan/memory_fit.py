@@ -1,10 +1,5 @@
 """Checks whether a model's engines and trainers fit into GPU and host memory.
 
-Engines are the vLLM instances that sample, and trainers are the DeepSpeed workers. A `Shape` holds
-the model's dimensions. A `Placement` says how many workers there are and whether they share GPUs,
-and each `Seats` counts the workers on one node. `Items` maps each use of memory, such as "KV
-cache", to its bytes. VLLM_SHARE is the fraction of a GPU's memory that vLLM uses by default.
-
 A trainer "persists" if it stays alive between the cycles of sampling and training. It then saves
 its startup time, but holds some memory while the engines sample.
 """

@@ -1,16 +1,11 @@
 """Describes the nodes of a real or planned cluster, and works out how Ray can place workers there.
 
-Engines are vLLM instances that sample, trainers update the model, and verifiers run tests on CPUs.
 The work has three steps:
 
 1. `placement_for` returns a `Placement`: how many engines and trainers there are, and what each
    reserves. `fleet_of` returns a `Fleet`, which says the same for the verifiers.
 2. `seat` and `seat_verifiers` fit these workers onto nodes, with one `Seats` for each node.
 3. `assign_nodes` pins engines and trainers to those nodes, where Ray would choose badly.
-
-`engines_sleep` means that engines share GPUs with the trainers, and free their memory during
-training. `overlap` means that the next cycle samples while the current one trains. A short cycle
-samples only one batch of the problems.
 """
 
 import os

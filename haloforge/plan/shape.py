@@ -1,7 +1,6 @@
 """Derives a base model's architecture and its size in training from its `config.json` alone.
 
-Memory needs can thus be estimated before any weights are downloaded. The result is a `Shape`. Its
-`size` counts all `parameters` of the model with its LoRA adapter, and those that are `trained`.
+Memory needs can thus be estimated before any weights are downloaded.
 """
 
 import json

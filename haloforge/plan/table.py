@@ -3,10 +3,9 @@
 A plan estimates, before a run starts, where its workers go and how much memory, disk space and time
 it needs.
 
-In a `Plan`, `seats` has the workers of each node, `fleet` is the pool of verifiers, and `misfits`
-lists what does not fit. `Items` maps the name of each use of memory or disk to its bytes. A
-`Stage`'s `generate`, `verify`, `train` and `longest` (its slowest sample) are hours, or None if
-they are unknown.
+In a `Plan`, `seats` has the workers of each node, `fleet` is the pool of verifiers, and
+`misfits` lists what does not fit. A `Stage`'s `generate`, `verify`, `train` and
+`longest` (its slowest sample) are hours, or None if they are unknown.
 """
 
 from dataclasses import asdict

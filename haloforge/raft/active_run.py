@@ -1,13 +1,12 @@
 """Finds the remaining cycles of a run, and records each cycle when it ends.
 
-A RAFT run (reward-ranked fine-tuning) is a series of cycles. Each cycle samples completions, judges
-them, trains an adapter on the selected ones, and may evaluate the new policy on held-out problems.
-A cycle with too little to learn from may be skipped. A short cycle covers only a small batch of the
-problems. The caller does the work of each cycle that `remaining_cycles` yields.
+Each cycle samples completions, judges them, trains an adapter on the selected ones, and
+may evaluate the new policy on held-out problems. A cycle with too little to learn from
+may be skipped. A short cycle covers only a small batch of the problems. The caller does
+the work of each cycle that `remaining_cycles` yields.
 
-A resumed run passes through all cycles from the first, and reuses the results of those that have
-ended. `RunContext` holds the run's problems, its folder (`output`) and its `raft` settings
-(`config`).
+A resumed run passes through all cycles from the first, and reuses the results of those
+that have ended.
 """
 
 import time
@@ -150,7 +149,6 @@ class ActiveRun:
         whatever `raft.patience` says. Samples that the previous policy generated ahead for the next
         cycle do not count as continuing.
         """
-        # `sampled_by` gives the digest of the policy that generated the next cycle's samples.
         continued = sampled_by(self._run.samples(number + 1)) == self._policies.of(number).digest
         return not continued and number >= self._policies.newest and self.held_out.stops(number)
 

@@ -1,9 +1,8 @@
 """Computes the reward that each sample is trained on, and its advantage over the other samples of
 its problem.
 
-`candidates` is a table of the samples that may be trained on, with one array per column.
-`has_tests` has a flag for each problem. The `Objective` is the training algorithm, such as GRPO.
-These columns of `candidates` are read:
+The `Objective` is the training algorithm, such as GRPO. These columns of `candidates`
+are read:
 
 - `problem` is the problem's number, and `index` numbers the samples of that problem.
 - `attempt` tells first completions from later attempts to repair them.

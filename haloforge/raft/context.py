@@ -1,10 +1,6 @@
 """Opens a new or resumed RAFT run: checks its inputs, computes its identity and stores it.
 
 A run can only be resumed with the same identity.
-
-A run repeats cycles, each of which samples completions, judges them and trains on them. Its
-optional teacher is another model, which either writes solutions for unsolved problems or is
-distilled from.
 """
 
 from dataclasses import dataclass
@@ -85,7 +81,6 @@ class RunContext(Rollouts):
     def open(cls, session: Session, policy: Policy, output: Path, fresh: bool) -> Self:
         """Checks the inputs, and begins or resumes the run in `output`. Raises InputError if that
         folder holds another run, unless `fresh` is set, which archives the old run."""
-        # `with_original_defaults` restores the defaults of the release that began the run.
         settings = session.settings if fresh else with_original_defaults(session.settings, output)
         # The checks come before the run is stored, so that following their advice needs no --fresh.
         inputs = _check_inputs(session, settings, policy, output, fresh)

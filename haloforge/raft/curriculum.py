@@ -3,9 +3,6 @@
 `<run>/pass_rates.jsonl` has a row for each problem and each cycle in which it was judged. A problem
 that is always or never solved teaches nothing, so the curriculum skips it for a while. DAPO (Yu et
 al., arXiv 2503.14476) leaves such problems out at each step.
-
-An epoch is one pass over all problems, which is one cycle unless `raft.problems_per_cycle` is set.
-`run` is always the run's folder.
 """
 
 import hashlib

@@ -1,9 +1,4 @@
-"""Scores RAFT's cycles on held-out problems. The scores decide the best cycle and when to stop.
-
-Cycle 0 stands for the starting policy. A `CycleScore` holds the cycle's benchmark result. Its
-`measure` names the metric by which cycles are ranked, such as pass@1, and its `estimate` is that
-metric's mean and confidence interval.
-"""
+"""Scores RAFT's cycles on held-out problems. The scores decide the best cycle and when to stop."""
 
 import json
 import os

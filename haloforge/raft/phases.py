@@ -4,9 +4,8 @@ The policy (the model being trained) generates completions, which are compiled a
 keeps those worth learning from, training updates the policy on them, and evaluation scores the new
 policy on validation problems. Each phase reads and writes files, so it can be resumed.
 
-`run.config` holds the `raft` settings. `run.schedule` holds what depends on whether a cycle covers
-all problems or only one batch, such as whether the optimizer's state carries over. With
-`raft.overlap`, the next cycle is sampled during training, so its samples come from an older policy.
+With `raft.overlap`, the next cycle is sampled during training, so its samples come from
+an older policy.
 """
 
 from collections.abc import Callable, Iterator, Sequence

@@ -80,8 +80,6 @@ class Policies:
         """Returns the policy that samples for a cycle. If an older policy began the cycle's samples
         ahead of time, that policy finishes them, even if `raft.overlap` is now off."""
         latest = self.of(number - 1)
-        # `sampled_by` gives the digest of the policy behind a folder's samples, or None if it has
-        # none.
         begun_by = sampled_by(self._run.cycle(number).samples)
         if number == 1 or begun_by in (None, latest.digest):
             return latest

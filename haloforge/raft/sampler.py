@@ -1,8 +1,6 @@
 """The default sampler of RAFT, which finishes all samples of a cycle before the cycle trains.
 
-The sampler delegates to the run's `Rollouts`, which generates and judges completions. It is also
-the base class of the sampler for partial rollouts (`partial/rollouts.py`), whose samples may span
-several cycles.
+The sampler delegates to the run's `Rollouts`, which generates and judges completions.
 """
 
 from collections.abc import Iterator, Sequence

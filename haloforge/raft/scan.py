@@ -2,9 +2,8 @@
 
 Only a few numbers are kept for each candidate. Its text stays on disk until it has been selected.
 
-A program is trivial if it could not solve any problem, such as `int main(){}`. In the code, `place`
-is a problem's position in the list of problems, and `index` is a sample's number within its
-problem.
+In the code, `place` is a problem's position in the list of problems, and `index` is a
+sample's number within its problem.
 """
 
 from array import array

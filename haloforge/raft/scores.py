@@ -1,8 +1,4 @@
-"""Compares the cycles' scores on held-out problems, to find significant gains and losses.
-
-An `Estimate` is a `mean` over problems, with a 95% interval from `low` to `high`.
-`differences(a, b)` estimates a minus b for each measure.
-"""
+"""Compares the cycles' scores on held-out problems, to find significant gains and losses."""
 
 from collections.abc import Sequence
 from typing import NamedTuple

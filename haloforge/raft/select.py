@@ -1,16 +1,13 @@
 """Selects the judged samples that the next policy is trained on.
 
-RAFT keeps the best completions of each problem, and objectives such as GRPO weight each completion
-by its advantage. A sample's graded reward is the verifier's, which gives partial credit, such as
-for compiling.
+RAFT keeps the best completions of each problem, and objectives such as GRPO weight each
+completion by its advantage.
 
-Rounds and attempts are different things. With adaptive sampling, later rounds add samples for
-some of the problems. A later attempt is a repair, in which the model sees its failed program and
-the feedback on it.
+With adaptive sampling, later rounds add samples for some of the problems.
 
-Samples are stored in Parquet files called shards. A `Scan` reads them once, counts them, and
-collects the `candidates` for training as NumPy columns. The columns `shard` and `row` locate a
-sample's text, `form` is a digest of its program, and `weight` is its weight in the loss.
+A `Scan` reads them once, counts them, and collects the `candidates` for training as
+NumPy columns. The columns `shard` and `row` locate a sample's text, `form` is a digest
+of its program, and `weight` is its weight in the loss.
 """
 
 import math

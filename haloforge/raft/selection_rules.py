@@ -8,9 +8,8 @@
 - `draw` is a seeded random number that breaks ties.
 - `weight` is the advantage, `tokens` is the length, and `cut_off` is 1 for a truncated completion.
 
-An objective with `best_only`, such as RAFT, trains only on the best samples. Others, such as GRPO,
-train on every sample with a non-zero advantage. Refilling (`max_refills`) is DAPO's dynamic
-sampling: it replaces problems whose samples all pass or all fail.
+An objective with `best_only`, such as RAFT, trains only on the best samples. Others,
+such as GRPO, train on every sample with a non-zero advantage.
 """
 
 import numpy as np

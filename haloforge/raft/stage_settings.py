@@ -1,8 +1,7 @@
 """Derives RAFT's sampling settings, objective and training settings from a run's settings.
 
-The RAFT stage runs cycles of sampling and training. Its objective is the loss, such as `raft`
-(cross-entropy on the best samples) or `grpo`. An objective with `has_ratio` uses the ratio of a
-token's new probability to its old one, as PPO does.
+An objective with `has_ratio` uses the ratio of a token's new probability to its old
+one, as PPO does.
 """
 
 from pathlib import Path

@@ -1,9 +1,6 @@
 """Writes `raft_statistics.json`, which has a record of each training cycle.
 
-A cycle samples, selects and trains once. Its record is built from the files in its `CycleFolder`:
-`samples` is the main folder, `adapter` holds the trained adapter, and `record` holds copies of the
-adapter's statistics. `recorded` is `record` if those copies exist, and `adapter` otherwise. A
-`CycleScore` is a cycle's result on held-out problems, where cycle 0 is the starting policy.
+`recorded` is `record` if those copies exist, and `adapter` otherwise.
 """
 
 import json

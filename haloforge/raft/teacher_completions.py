@@ -5,8 +5,6 @@ reference solutions, in that order. A teacher does not change, so a run asks it 
 only once. It requests one completion after another until one is correct, up to
 `raft.teacher_samples`. The completions are stored in the `teacher/` folder of the first cycle that
 needed them. Cycle 0 stands for the time before the first cycle, and uses the run's own folder.
-
-A teacher is either a local model (`Policy`) or a model behind an API (`ModelServer`).
 """
 
 from collections import defaultdict

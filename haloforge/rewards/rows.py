@@ -1,9 +1,6 @@
 """Converts the rows of another trainer's data set to problems, and judges completions for them.
 
-The reward functions for trainers such as TRL and verl use this module. `problem_in` finds the tests
-in a row, whichever columns hold them, and `judge` runs completions against these tests. A problem's
-field `judge` names the way that it is tested, and its entry point is the function that the tests
-call.
+The reward functions for trainers such as TRL and verl use this module.
 
 A trivial program compiles, but prints nothing or ignores its input. It gets no reward, because it
 would exploit problems that only check compilation.

@@ -128,7 +128,6 @@ class EngineActor:
         try:
             with exit_if_dead(engine):
                 stop_ids = self._spec.stop_token_ids
-                # `complete` calls the engine, and enforces the separate token limit for reasoning.
                 completion = await complete(engine, prompt, sampling, stop_ids, on_first_token)
             if self._loaded_digest != policy.digest:
                 raise InfraError(

@@ -124,7 +124,6 @@ def _render_reply(tokenizer: Any, reply: Message) -> str:
     """Returns the text that a model would write for this reply, or '' if the chat template refuses
     the reply."""
     try:
-        # `ToolReplies` renders each assistant turn of a conversation, and here there is only one.
         return next(ToolReplies(tokenizer, [_EXAMPLE_QUESTION, reply]).since(0)).text
     except ValueError:
         return ""

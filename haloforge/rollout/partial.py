@@ -1,7 +1,5 @@
 """Runs partial rollouts inside an engine. A partial rollout is a completion that is interrupted
 when the policy changes, keeps its tokens, and continues under the next policy.
-
-A policy's version is the number of cycles that had ended before it began to sample.
 """
 
 import asyncio

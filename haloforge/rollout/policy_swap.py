@@ -2,9 +2,7 @@
 
 Merged weights are faster to run, but rounding them to 16 bits can erase a small update.
 
-The update is the change that an adapter makes to the weights. It is `complete` if it changes only
-the matrices that the adapter targets. The setting `policy_swap` is `merge`, `lora` (unmerged) or
-`auto`.
+The setting `policy_swap` is `merge`, `lora` (unmerged) or `auto`.
 """
 
 from collections.abc import Collection

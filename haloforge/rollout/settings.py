@@ -1,7 +1,7 @@
 """The settings of the inference engines and of sampling.
 
-`RolloutSettings` is what the user configures. `Sampling` and `EpisodeConfig` are the subsets that
-change what is generated, so a run cannot resume with other values for them.
+`Sampling` and `EpisodeConfig` are the subsets that change what is generated, so a run
+cannot resume with other values for them.
 """
 
 from typing import Any, Literal

@@ -1,7 +1,7 @@
 """Generates a single completion with transformers instead of vLLM.
 
-Starting a vLLM engine takes a minute, which is too long for the one completion that the demo shows.
-`Base` holds the local path of a base model.
+Starting a vLLM engine takes a minute, which is too long for the one completion that the
+demo shows.
 """
 
 from haloforge.model.accelerator import choose_accelerator

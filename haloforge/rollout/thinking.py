@@ -5,10 +5,8 @@ The engine first generates the reasoning, up to its closing tag, and then the re
 `thinking_token_budget` is not used. It counts both parts toward `max_tokens`, and does not
 distinguish the tokens that it inserts from the tokens that the policy sampled.
 
-A `Prompt` has `answer_start`, the prefilled beginning of the completion, and `reasoning`, the tag
-such as `<think>` with which the chat template has already opened the reasoning, if any. The finish
-reason "length" means that a call ran out of tokens, so the completion can be continued. A
-`PartialRollout` is used like an engine.
+The finish reason "length" means that a call ran out of tokens, so the completion can be
+continued.
 """
 
 import math

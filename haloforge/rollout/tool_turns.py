@@ -1,8 +1,7 @@
 """Renders and reads the turns of an episode with native tool calls, inside an engine.
 
-Tool calls are native if they are written in the format of the model's own chat template, rather
-than as Markdown code blocks. The inference engine keeps an episode's tokens, so after each reply
-only the text that follows it has to be rendered.
+The inference engine keeps an episode's tokens, so after each reply only the text that
+follows it has to be rendered.
 """
 
 import copy

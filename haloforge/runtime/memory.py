@@ -1,8 +1,7 @@
 """Checks that a model fits into the memory of Ray's nodes, before any worker starts there.
 
-The workers are engines, which generate completions, and trainers. A `Placement` says how many of
-each there are. The estimate comes from the package `plan`, which describes a machine as a `Node`.
-The other functions here find the sizes of the GPUs for such estimates.
+The estimate comes from the package `plan`, which describes a machine as a `Node`. The
+other functions here find the sizes of the GPUs for such estimates.
 """
 
 import os

@@ -1,11 +1,6 @@
 """Fits engines, trainers, replicas and verifiers onto a given list of nodes.
 
-A replica is an engine that serves clients. A `Placement` gives the numbers of engines and trainers
-and the resources that each reserves, and a `Fleet` gives the same for verifiers. The argument
-`gpus` says whether engines and trainers run on GPUs.
-
-These functions do not call Ray. `nodes.py` applies them both to the live nodes and to the nodes
-that an autoscaler may add.
+These functions do not call Ray.
 """
 
 import os

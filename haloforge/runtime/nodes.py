@@ -5,15 +5,8 @@ possible cluster, the run fails at once. Otherwise the autoscaler is asked for t
 resources, and the run waits at most `ray.wait_s` seconds. The run also waits if the workers did fit
 earlier, because something else may replace a lost node.
 
-The workers are Ray actors: vLLM engines generate, trainers train, verifiers run tests, and replicas
-serve a model over HTTP. A `Placement` has the numbers of engines and trainers, and the CPUs and
-GPUs that each reserves. A `Fleet` has the same for verifiers. `placement_on`, `replicas_on` and
-`fleet_on` compute these for a list of nodes, and `seat` assigns a placement's workers to nodes. All
-four raise ResourceError if the workers do not fit.
-
-A compute node is one that may run engines and trainers. A `steering` value names the custom Ray
-resource, if any, that keeps workers on certain nodes. `NodeInfo` is an entry of `ray.nodes()`,
-`Resources` is a node's dict of Ray resources, and `Node` describes a node for planning memory.
+A `steering` value names the custom Ray resource, if any, that keeps workers on certain
+nodes.
 """
 
 import os

@@ -1,10 +1,8 @@
 """Logs an explanation of each lost node or process as soon as Ray knows of it, and logs when the
 run continues.
 
-An outage is the loss of some processes on one node. A role is a kind of worker: an engine generates
-samples, a verifier judges them, and a trainer updates the model. `Deaths` reads Ray's tables and
-returns each outage once. `Report.pause` and `Report.resume` mark the start and the end of an outage
-in the progress display, so that time estimates exclude it.
+`Report.pause` and `Report.resume` mark the start and the end of an outage in the
+progress display, so that time estimates exclude it.
 """
 
 import threading

@@ -1,8 +1,5 @@
 """Describes a lost node or process in one line for the log: what was lost, why, and what happens
 next.
-
-A run has three kinds of Ray actors: engines sample completions with vLLM, verifiers test them and
-give each a verdict, and trainers update the model.
 """
 
 from collections.abc import Collection, Sequence

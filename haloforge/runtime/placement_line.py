@@ -1,9 +1,4 @@
-"""Formats the lines that tell the user how a run uses its GPUs and CPUs.
-
-Engines generate completions, verifiers test them, and trainers update the model. A `Placement` says
-how many engines and trainers there are, and what each reserves. If it is `colocated`, both use
-the same GPUs. Otherwise each has GPUs of its own.
-"""
+"""Formats the lines that tell the user how a run uses its GPUs and CPUs."""
 
 from collections.abc import Iterator
 

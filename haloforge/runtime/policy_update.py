@@ -1,9 +1,7 @@
 """Trains a policy once, and saves the new adapter or model with its provenance and model card.
 
-One update is a whole SFT run, or the training part of one cycle. A short cycle covers only one
-batch of problems, so it passes its optimizer state (`Moments`) on to the next cycle.
-
-`fitted` chooses the batch size for the trainers' placement, and `tuned` the micro-batches.
+A short cycle covers only one batch of problems, so it passes its optimizer state
+(`Moments`) on to the next cycle.
 """
 
 import json
@@ -226,7 +224,6 @@ class _Training:
             adapter_path=policy.adapter,
             output=self.folder,
             settings=settings,
-            # A `View` converts each conversation only when it is read.
             validation=View(
                 update.validation, lambda index: ConversationRow([*update.validation[index]])
             ),

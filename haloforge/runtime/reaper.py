@@ -1,11 +1,11 @@
 """Kills the processes that a private Ray leaves behind, and clears its folder, even if the driver
 is killed.
 
-A private Ray is the local Ray instance that one haloforge command, the driver, starts for itself.
-After a SIGKILL of the driver, Ray's agents keep running for minutes, because they try to report the
-loss to a head that is gone. The reaper is a small separate process that lists Ray's processes and
-their descendants every second. When the driver ends for any reason, the reaper waits a moment,
-kills the processes that are still running, and clears Ray's folder.
+After a SIGKILL of the driver, Ray's agents keep running for minutes, because they try
+to report the loss to a head that is gone. The reaper is a small separate process that
+lists Ray's processes and their descendants every second. When the driver ends for any
+reason, the reaper waits a moment, kills the processes that are still running, and
+clears Ray's folder.
 
 This file runs as a script and uses only the standard library: `python -S -E reaper.py FOLDER PID
 ...`. The PIDs are the processes that Ray started first. Standard input is a pipe that the driver

@@ -11,10 +11,8 @@ toolchain and the sandbox's folder, and only compilations may write to that fold
 Both of these tiers have a system-call filter, resource limits, a clean environment and an
 unprivileged user, even if haloforge runs as root. The tier `unsafe` has only the resource limits.
 
-Sandboxes are forked by the spawner, a small Python process, so that this large process never forks.
-A `Launcher` is the handle of the spawner, and a `Box` is the handle of one running sandbox.
-`Guards` says which isolation mechanisms are on, by default all of them. `Places` lists the tools
-and folders that sandboxes may see. Canaries are harmless test attacks that a tier must stop.
+Sandboxes are forked by the spawner, a small Python process, so that this large process
+never forks. Canaries are harmless test attacks that a tier must stop.
 
 `docs/sandbox.md` lists which attacks the tiers stop and which they do not.
 """

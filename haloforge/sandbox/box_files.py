@@ -1,8 +1,8 @@
 """Creates the files and mounts of a sandbox.
 
-A request is the dictionary that describes a sandbox to start. It comes with a list of open file
-descriptors, `fds`, and refers to them by index. A packed tree is a whole folder, serialized with
-`marshal`. To "fix" files means to make them read-only.
+A request is the dictionary that describes a sandbox to start. It comes with a list of
+open file descriptors, `fds`, and refers to them by index. To "fix" files means to make
+them read-only.
 
 A sandbox with Linux namespaces has no real /proc. It gets one tmpfs (a file system in memory) at
 that path instead. All of its files are stored there, so that one size limit covers them all:

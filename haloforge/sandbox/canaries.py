@@ -1,9 +1,4 @@
-"""Canaries: harmless test attacks that a sandbox must stop before it is trusted.
-
-Model-written programs run in sandboxes. `attack` sets up decoys on this machine, such as a file,
-two sockets and a second sandbox, and runs scripts that try to reach them or to exceed their limits.
-A `Box` is one running sandbox, and BOX is the usual path of its working folder.
-"""
+"""Canaries: harmless test attacks that a sandbox must stop before it is trusted."""
 
 import contextlib
 import json

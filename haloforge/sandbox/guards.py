@@ -1,8 +1,5 @@
 """Confines the calling process by dropping capabilities and applying Landlock and a seccomp filter.
 
-Landlock is the Linux feature that limits which files a process may use, and a seccomp filter limits
-its system calls.
-
 This module runs in the spawner, the process that forks each sandbox, where haloforge is not
 installed. It may import only the standard library and the spawner's other modules.
 """

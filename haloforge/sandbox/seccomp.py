@@ -4,10 +4,10 @@ The filter denies sockets, new namespaces, tracing, and memory that no resource 
 and System V shared memory). It also denies sending signals to other processes, and changing their
 priorities, limits or CPUs.
 
-For programs under test, it denies new processes but not threads, so that the address-space limit of
-one process holds for the whole run. Without namespaces, it also denies what Landlock does not
-cover: changing the modes, owners, times and attributes of the user's files. Landlock is the Linux
-feature that limits which files a process may open.
+For programs under test, it denies new processes but not threads, so that the
+address-space limit of one process holds for the whole run. Without namespaces, it also
+denies what Landlock does not cover: changing the modes, owners, times and attributes of
+the user's files.
 
 The kernel runs the filter before each system call. A filter is a list of instructions with one
 register. It loads the call's number, and then tries one rule after another until a rule returns an

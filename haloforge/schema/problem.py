@@ -1,9 +1,4 @@
-"""`Problem`, the stored row of a task, and the checks of its fields.
-
-A model answers a problem's prompt with a completion. The code in the completion is the program, and
-the problem's judge is the way in which that program is tested. The module also has the pydantic
-base classes of all stored rows (`Row`) and of the settings (`Section`).
-"""
+"""`Problem`, the stored row of a task, and the checks of its fields."""
 
 import ast
 from typing import Any, Literal, Self, get_args

@@ -1,9 +1,8 @@
 """Builds the Ray Serve application: an LLM server deployment per base model, and the ingress.
 
-The ingress is the OpenAI-compatible HTTP front end, which routes each request to the vLLM engines
-of its model. LoRA adapters are served by the engines of their base model. A `Catalogue` lists the
-models that clients can request. An optional deployment of judges runs the tests that a client sends
-with its request.
+The ingress is the OpenAI-compatible HTTP front end, which routes each request to the
+vLLM engines of its model. LoRA adapters are served by the engines of their base model.
+An optional deployment of judges runs the tests that a client sends with its request.
 """
 
 import warnings

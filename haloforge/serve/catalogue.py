@@ -1,9 +1,6 @@
 """Lists the models that clients of the server can request: base models and LoRA adapters.
 
-A source is what the user asked to serve: a model, or the folder of a RAFT run, which gains an
-adapter with each training cycle. A `Base` is a base model's files. A base or a policy has a
-`digest` that identifies its weights. To resolve a name is to find the `Base` or `Policy` that it
-refers to, which may download the model.
+A base or a policy has a `digest` that identifies its weights.
 
 For example, the source `mine=models/raft` gives the models `mine/latest`, `mine/cycle_1_final` and
 so on, and `mine/best` if the run has validation problems. Their base model is served too, under its

@@ -1,9 +1,4 @@
-"""Runs the server from the command line, in the foreground or detached on a cluster.
-
-The server is an OpenAI-compatible Ray Serve application with vLLM engines. The `Session` is this
-command's connection to Ray, and is `private` if the command started Ray itself. The `Catalogue`
-lists the served models, and picks up new adapters while the server runs.
-"""
+"""Runs the server from the command line, in the foreground or detached on a cluster."""
 
 import logging
 import socket

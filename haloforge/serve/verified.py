@@ -1,9 +1,7 @@
 """Serves completions that pass the tests that a client sends in a chat request's `verify` field.
 
-`VerifiedAnswers` samples completions, and has the `Judge` deployment run each one in a sandbox. The
-result is a verdict, with an outcome, a reward and diagnostics. A problem's field `judge` is
-something else: it names the way of testing, such as `stdio` or `pytest`. A RefusedError becomes an
-HTTP error with its reason, its status and the name of the request's faulty field.
+A RefusedError becomes an HTTP error with its reason, its status and the name of the
+request's faulty field.
 """
 
 import json

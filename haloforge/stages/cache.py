@@ -1,7 +1,4 @@
-"""Lists haloforge's caches on this machine, and deletes entries that can be recreated.
-
-Shared files are those that several snapshots contain as hard links.
-"""
+"""Lists haloforge's caches on this machine, and deletes entries that can be recreated."""
 
 import os
 import shutil

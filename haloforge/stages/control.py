@@ -174,7 +174,6 @@ class Control:
             number: read_result(self._evaluation_folder(number)) for number in range(num_rounds + 1)
         }
         results = on_common_problems(results)
-        # `comparable` drops scores in another metric.
         return comparable([CycleScore(number, result) for number, result in results.items()])
 
     def _best(self, num_rounds: int) -> CycleScore:

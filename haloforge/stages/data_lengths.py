@@ -1,8 +1,8 @@
 """Measures the prompts, references and conversations of a command's stages, in tokens.
 
-These lengths are used to choose token limits that fit the data. A stage is SFT, RAFT or a
-benchmark. The problems' references show how long a completion must be allowed to get. A `PromptSet`
-holds the lengths for one set of problems. It `has_repairs` if failed completions are sent back to
+These lengths are used to choose token limits that fit the data. The problems'
+references show how long a completion must be allowed to get. A `PromptSet` holds the
+lengths for one set of problems. It `has_repairs` if failed completions are sent back to
 the model with feedback, which makes prompts longer.
 """
 
@@ -94,7 +94,6 @@ def measure(session: Session, work: Work, limit: int) -> DataLengths:
 
 def own_max_tokens(benchmark: Settings) -> int | None:
     """Returns a benchmark's own token limit, or None if it uses `rollout.max_tokens`."""
-    # `with_protocol` applies `benchmark.max_tokens`, or else the limit of a published benchmark.
     if benchmark.benchmark.max_tokens or official_suite(benchmark):
         return with_protocol(benchmark).rollout.max_tokens
     return None

@@ -4,9 +4,6 @@ There are three limits: the length of a completion (MAX_TOKENS), vLLM's context 
 length of a training example (MAX_LENGTH). `data_lengths.py` measures the data, and
 `config/lengths.py` derives the limits from the measurements. This module lowers the limits until
 they fit into memory.
-
-A `Work` lists the stages that the command will run (SFT, RAFT and benchmarks), their models
-(`policies`), and the kinds of worker that they need (`parts`).
 """
 
 from collections.abc import Iterator, Mapping, Sequence

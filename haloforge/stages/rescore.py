@@ -1,7 +1,7 @@
 """Judges stored samples, for example from another trainer, without loading a model.
 
-`plan` checks the inputs. `rescore` then commits verdicts to a work folder, so that it can resume,
-and finally combines them into one Parquet file.
+`rescore` then commits verdicts to a work folder, so that it can resume, and finally
+combines them into one Parquet file.
 
 A rerun tries each lost sample again. A job's identity records its inputs and settings, so that
 verdicts from different inputs are never mixed.

@@ -79,7 +79,6 @@ def sft(
             session.report.warn(f"sft: warning: {line}")
     if fresh or not target.is_dir():
         session.check_memory(policy, "trainers")
-    # `open_run` stores the identity, or checks it against the stored one, and returns the run's id.
     run_id = open_run(output, identity, fresh, {"weights": policy.digest})
     save_settings(settings, output)
     for source in (settings.sft.data, settings.sft.validation):

@@ -81,7 +81,6 @@ def study(runs: Sequence[Settings], results: Path, fresh: bool = False) -> Study
     # All seeds read their data as the first one did.
     runs = [settings.resuming(runs[0].output, settings.output) for settings in runs]
     records = dict[int, dict[str, Any]]()
-    # An `Outputs` writes a file through a temporary one. `is_free` means that no result exists yet.
     outputs = dict[int, Outputs]()
     # Check every seed's result file first, because each run takes hours.
     for settings in runs:
@@ -263,7 +262,6 @@ def _settings_digest(settings: Settings) -> str:
     ignored_train = {"seed"}
     if settings.train.gradient_checkpointing is None:
         ignored_train.add("gradient_checkpointing")
-    # `identity_of` returns the settings that differ from their defaults, except the given names.
     rollout = identity_of(settings.rollout, ignored_rollout)
     raft = settings.raft.model_copy(update={"train_on_truncated": settings.raft.keeps_truncated})
     identity = {

@@ -1,9 +1,9 @@
 """Runs a stage as a job on a Ray cluster: uploads its files, submits it and follows its log.
 
-A stage is a haloforge command, such as `sft` or `raft`. The upload contains this package, so that
-the job runs the submitter's code. It also contains the files that the command or its settings name
-by a relative path, without the secrets in their folders (`uploads.py`). Absolute paths and URIs are
-read on the cluster. Outputs must be absolute paths or URIs, because a job's working folder is
+The upload contains this package, so that the job runs the submitter's code. It also
+contains the files that the command or its settings name by a relative path, without the
+secrets in their folders (`uploads.py`). Absolute paths and URIs are read on the
+cluster. Outputs must be absolute paths or URIs, because a job's working folder is
 deleted when the job ends.
 
 Environment variables are not sent, because Ray stores and displays them with the job. Set tokens

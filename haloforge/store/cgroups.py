@@ -1,7 +1,6 @@
 """Reads the CPU and memory limits that Linux control groups (cgroups) put on this process.
 
-In a container, these can be far below what the machine has. The argument `root` is the root of the
-file system, in which /proc and /sys are read.
+In a container, these can be far below what the machine has.
 """
 
 import os

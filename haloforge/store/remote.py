@@ -269,7 +269,6 @@ class Remote:
         if patient is None:
             patient = not optional
         with nullcontext() if is_optimizer_state else upload_lock:
-            # `ask` runs the request, and reports a lasting failure as "cannot be written".
             info = self._bucket.ask(send, "written", path.stat().st_size, patient)
             with self._lock:
                 self._stamps[name] = _stamp(info)

@@ -3,9 +3,6 @@
 Each attempt has a subfolder (`attempt_2` and so on) in the folder of the first samples. Its
 `repairs.parquet` lists the completions to repair. That file is written before the attempt starts,
 so a resumed attempt repairs the same completions even if their verdicts have changed.
-
-A `Repair` has the id of the failed sample (`parent`), its program (`answer`), and the `feedback`
-that tells the model how the program failed.
 """
 
 from collections.abc import Sequence

@@ -4,10 +4,8 @@ These fields decide the judge if the row names none. Their paths are relative to
 and are made absolute here. The prompt is extended with a database's schema, or with the list of
 files to write.
 
-A row is a problem as a data set gives it, before validation, and `place` is its location, such as
-`data.jsonl, line 7`. The judge `project` runs a project's tests on the files that the model writes,
-and `patch` runs them after its edits. `sql` compares the results of queries, and `calls` calls a
-function with a typed signature. A `database` is a path, or a SQL script that creates the database.
+The judge `project` runs a project's tests on the files that the model writes, and
+`patch` runs them after its edits.
 """
 
 import json

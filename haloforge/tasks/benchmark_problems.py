@@ -1,8 +1,6 @@
 """Selects the problems of a benchmark, and applies the settings of a suite's official protocol.
 
-haloforge's protocol is named `own`. The prompt style is INSTRUCT for a chat, or BASE for plain text
-that the model continues. The section `rollout` holds the sampling settings, and pydantic's
-`model_fields_set` tells which ones the user has set.
+haloforge's protocol is named `own`.
 """
 
 import re

@@ -1,7 +1,7 @@
 """Distinguishes a misspelt field, which is an error, from an unrelated column, which is ignored.
 
-The columns are those of a user's data file, and the fields are the names that haloforge reads.
-Ignoring a misspelt `tests` column would silently leave the problems without their tests.
+Ignoring a misspelt `tests` column would silently leave the problems without their
+tests.
 """
 
 from collections.abc import Collection, Iterable

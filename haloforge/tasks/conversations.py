@@ -3,10 +3,6 @@
 A converted row has either its turns in `messages`, or a question in `prompt` and its `answer` (a
 "pair"). The accepted names of columns and roles are the names that TRL, LLaMA-Factory, axolotl and
 unsloth read.
-
-`to_native_format` converts a row, and `all_turns` returns the turns of any row. `place` is a row's
-location, such as "a.jsonl, line 3", which error messages name. `unpacked` parses a list or an
-object that a table stores as text.
 """
 
 import re

@@ -1,9 +1,9 @@
 """Builds conversations that end with an answer to train on, from SFT rows or from the reference
 solutions of problems.
 
-A turn is one chat message. Data sets store tool calls either in the field `tool_calls`, or as tags
-such as `<tool_call>` in a turn's text. Tags are converted to fields, and a turn with a malformed
-call gets the reason in its field `BROKEN`.
+Data sets store tool calls either in the field `tool_calls`, or as tags such as
+`<tool_call>` in a turn's text. Tags are converted to fields, and a turn with a
+malformed call gets the reason in its field `BROKEN`.
 """
 
 from collections.abc import Iterable

@@ -1,9 +1,4 @@
-"""Encodes a conversation as the tokens and the mask of a training example.
-
-A reply is one of the assistant's turns. A masked token is part of the input, but has no loss. A
-trajectory is a conversation in which an agent wrote all its replies in one growing context, usually
-with tool calls.
-"""
+"""Encodes a conversation as the tokens and the mask of a training example."""
 
 from functools import lru_cache
 from typing import TYPE_CHECKING

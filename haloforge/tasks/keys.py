@@ -60,7 +60,6 @@ def question_digest(turns: Sequence[Message]) -> int:
     """Returns a digest that is the same for a question in any data set. It ignores the system
     prompt, differences in white space, and the text that haloforge adds to name a language or the
     functions that tests call."""
-    # `asked_part` keeps the prompt's turns, and drops the replies of a conversation with tools.
     texts = (turn["content"] for turn in asked_part(turns) if turn["role"] != "system")
     without_requests = (LANGUAGE_REQUEST_SUFFIX.sub("", text) for text in texts)
     without_tested_names = (TESTED_NAMES_START.split(text)[0] for text in without_requests)

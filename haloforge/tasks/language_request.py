@@ -1,9 +1,5 @@
 """Tells the model in which language its program will be judged.
 
-`with_default_language` gives a language to a problem that has none. `with_answer_instructions`
-completes the prompt of a problem that has one. A problem's question is its `prompt`, or the last of
-its `messages`, and `Task(problem).prompt.text` is the text of the prompt that the model gets.
-
 Some problems give the model code to continue, which already shows the language: a `prefix` for a
 base model, an `answer_start`, or `starter_code`. A problem with a `test_command` is about a whole
 project, and gets no request either.

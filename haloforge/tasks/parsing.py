@@ -1,8 +1,4 @@
-"""Parses a row that uses haloforge's field names into a `Problem`.
-
-`parse_problem` does the parsing. `parse_native_problem` wraps it, and also accepts conversations
-that use other names for the roles or that end with an answer.
-"""
+"""Parses a row that uses haloforge's field names into a `Problem`."""
 
 import json
 import math

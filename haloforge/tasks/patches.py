@@ -1,10 +1,9 @@
 """Builds the prompt for a problem of judge `patch`. The prompt shows the relevant code, and
 explains how to write edits.
 
-In such a problem, the model fixes a project by answering with SEARCH/REPLACE edits or, if the
-problem names a `function`, with that function. The prompt shows the problem's `solution_files`,
-which by default are the source files that the reference changes. `Changes` maps the path of each
-changed file to its new content, or to None if it is deleted.
+In such a problem, the model fixes a project by answering with SEARCH/REPLACE edits or,
+if the problem names a `function`, with that function. The prompt shows the problem's
+`solution_files`, which by default are the source files that the reference changes.
 """
 
 import difflib

@@ -1,8 +1,6 @@
 """Reads the problems of a run from a bundled set, a file of problems or a file of SFT rows.
 
-`read_problems` returns the problems of one source, and `choose_problems` selects a run's problems
-as its settings say. A bundled set ships with haloforge. A problem has either a chat prompt or a
-`prefix`, which is plain text for a base model to continue.
+A bundled set ships with haloforge.
 """
 
 from collections.abc import Callable, Collection, Iterable, Sequence

@@ -4,10 +4,6 @@ public test (RLEF, Gehring et al., arXiv 2410.02089).
 The feedback reveals nothing about hidden tests except the kind of failure. Compiler messages are
 shown only if the program was compiled without any test code. Inputs and outputs are shown only for
 public tests.
-
-`Task(problem).judge` describes how a problem is tested: by standard input and output
-(`has_stdio_tests`), by function calls (`has_call_tests`), or by applying the completion's edits to
-a project (`applies_edits`).
 """
 
 import re

@@ -1,8 +1,7 @@
 """Reads stored samples that are to be judged. Errors name the file and the row of the sample.
 
-A sample's row has a completion or its bare code, and either names the problem by id or carries the
-problem's own fields. `scan` validates a whole file before any work starts, and `read_samples` then
-yields its samples.
+A sample's row has a completion or its bare code, and either names the problem by id or
+carries the problem's own fields.
 """
 
 import json

@@ -1,9 +1,4 @@
-"""Lets a benchmark judge the problems of Spider and BIRD as their official evaluators do.
-
-Spider and BIRD are text-to-SQL benchmarks. A problem's `sql_benchmark` says which of them it comes
-from. Its `comparison` is the rule by which a query's result is compared with the correct result,
-and the rule of each official evaluator is named after its benchmark.
-"""
+"""Lets a benchmark judge the problems of Spider and BIRD as their official evaluators do."""
 
 from collections.abc import Iterable
 from typing import NamedTuple

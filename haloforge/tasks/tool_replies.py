@@ -4,8 +4,8 @@ Templates rewrite earlier turns, so the rendering of a conversation is not a pre
 of its continuation. This module therefore renders stand-ins: turns whose text is replaced by a
 marker. The markers show where a turn begins and ends in the rendered text.
 
-A reply is an assistant's turn. Training needs its exact text, because only that text gets a loss.
-The main marker is `SENTINEL`. In ChatML, the terms of this module mean the following:
+Training needs its exact text, because only that text gets a loss. In ChatML, the terms
+of this module mean the following:
 
     <|im_start|>user\\nQUESTION<|im_end|>\\n<|im_start|>assistant\\nCALL<|im_end|>\\n...RESULT...
 
@@ -203,7 +203,6 @@ class ToolReplies(Replies):
         for end in self._end_tokens:
             if text.endswith(end):
                 return text.removesuffix(end), end, gap
-        # `first_mark` returns the special token with which the gap begins, or "" if it has none.
         end = first_mark(self._tokenizer, gap)
         if not end:
             return text, end, gap

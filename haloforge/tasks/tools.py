@@ -1,10 +1,5 @@
 """Represents tools and tool calls in conversations. A `Message` holds only strings, so they are
 stored in it as JSON text.
-
-A `Message` is one turn of a conversation, and a row is one record of a data set. `calls_of` and
-`tools_of` convert a row's values into fields to merge into a turn. `for_template` and `tools_in`
-parse these fields again. `unpacked` parses a string that holds JSON or a Python literal, and
-returns any other value unchanged.
 """
 
 import json

@@ -1,10 +1,9 @@
 """Converts conversation turns from the formats of other trainers and APIs to the format of
 transformers' chat templates.
 
-In a converted turn, the field CALLS (`tool_calls`) holds the assistant's tool calls as JSON
-text, and TOOLS holds the definitions of the available tools. TOOL is the role of a tool's
-result. TRAJECTORY marks the conversation as an agent's run, and BROKEN says why a tool call is
-malformed. `unpacked` parses a value that a table has stored as JSON or Python text.
+In a converted turn, the field CALLS (`tool_calls`) holds the assistant's tool calls as
+JSON text, and TOOLS holds the definitions of the available tools. TRAJECTORY marks the
+conversation as an agent's run, and BROKEN says why a tool call is malformed.
 """
 
 import json

@@ -4,11 +4,9 @@ The counts are for a transformer with a gated MLP, with additions for experts an
 `tests/integration/train/test_peak_memory.py` and `tests/integration/plan` compare them with real
 passes.
 
-A `ModelSize` holds a model's dimensions: `hidden` is the width of its hidden states, and
-`intermediate` is the inner width of its MLP. `query_width`, `key_width` and `norm_width` count the
-values per token in all query heads, key heads and norms of one layer. `eager_heads` is the number
-of attention heads if the model has no fused attention kernel, and otherwise 0. The output layer
-computes logits for one chunk of tokens at a time.
+`eager_heads` is the number of attention heads if the model has no fused attention
+kernel, and otherwise 0. The output layer computes logits for one chunk of tokens at a
+time.
 """
 
 from math import prod

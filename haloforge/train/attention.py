@@ -1,8 +1,8 @@
 """Computes attention over packed rows and prefix trees, skipping what is masked anyway.
 
-Packed rows are training examples that are concatenated into one sequence. In a prefix tree, rows
-also share the tokens of a common prefix (see `prefixes.py`). A token may attend only to the earlier
-tokens of its own row, which are called its ancestors.
+In a prefix tree, rows also share the tokens of a common prefix (see `prefixes.py`). A
+token may attend only to the earlier tokens of its own row, which are called its
+ancestors.
 
 A mask for a whole sequence makes PyTorch compute the score of every pair of tokens, and rules out
 FlashAttention. There are two ways around that:

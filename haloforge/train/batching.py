@@ -1,7 +1,6 @@
 """Lays out the rows of a step as the cheapest micro-batches that the model computes exactly.
 
-A row is the index of a training example, a sequence is a list of rows, and a micro-batch is a list
-of sequences. There are three ways to avoid wasted computation:
+There are three ways to avoid wasted computation:
 
 - Packing concatenates rows into one sequence, which saves padding.
 - A prefix tree also holds the tokens of a common prefix, such as a prompt, only once.

@@ -165,7 +165,6 @@ class Checkpoints:
                 with suppress(FileNotFoundError):
                     self._fs.delete_dir(folder)
 
-        # `ask` runs the request, and reports a lasting failure as "cannot be written".
         self._bucket.ask(delete, "written")
 
     def _write(self, path: str, data: bytes) -> None:

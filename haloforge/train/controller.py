@@ -3,8 +3,7 @@
 This module does not import the training loop. The controller starts before the workers, and would
 otherwise spend as long importing transformers and PEFT as the workers do afterwards.
 
-`progress` is the handle of the driver's `Progress` actor, which passes jobs to the workers and
-metrics back. The callbacks learn from that actor, or from its death, that the driver has ended the
+The callbacks learn from that actor, or from its death, that the driver has ended the
 training.
 """
 

@@ -3,8 +3,8 @@
 This state fits any ZeRO stage and any number of workers. DeepSpeed's checkpoints are sharded, and
 can be loaded only by the same number of workers.
 
-A master weight is the fp32 copy of a weight that the optimizer updates. Under ZeRO 3, a parameter
-holds only a shard (`ds_tensor`), and its full shape is in `ds_shape`.
+Under ZeRO 3, a parameter holds only a shard (`ds_tensor`), and its full shape is in
+`ds_shape`.
 """
 
 from collections.abc import Iterator, Mapping

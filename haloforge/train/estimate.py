@@ -1,8 +1,7 @@
 """Estimates a training's steps, tokens, parameters and memory before it starts.
 
-Several rows may be packed into one sequence, and a micro-batch is the list of sequences in one
-forward pass. It is padded to its longest sequence, unless it is a `FlatBatch`, which joins its
-sequences without padding.
+Several rows may be packed into one sequence, and a micro-batch is the list of sequences
+in one forward pass.
 """
 
 from dataclasses import dataclass

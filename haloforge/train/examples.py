@@ -1,9 +1,7 @@
 """Encodes training rows into examples, which stay in Ray's object store until workers read them.
 
-A training row is a conversation, a `SampledRow` with the tokens that a policy sampled, or an
-already encoded `TokenRecord`. An example is the row's token ids, with a mask of the "trained"
-tokens, which are those that have a loss. Rows are encoded in chunks, and each chunk becomes one
-Arrow table, which is called a block.
+Rows are encoded in chunks, and each chunk becomes one Arrow table, which is called a
+block.
 """
 
 import hashlib

@@ -1,7 +1,6 @@
 """The KL penalty towards the policy from which training started.
 
-Both policies have the same base model, so no second model is loaded. `with_adapter` puts the
-starting adapter in place while its log-probabilities are computed.
+Both policies have the same base model, so no second model is loaded.
 """
 
 from collections.abc import Iterable, Iterator, Sequence

@@ -1,8 +1,4 @@
-"""Decides which layers LoRA adapts, from the structure of the model.
-
-`NOT_LANGUAGE` matches the names of layers outside the language model, such as a vision tower. A
-layer's short name is the last part of its full name, such as `q_proj`.
-"""
+"""Decides which layers LoRA adapts, from the structure of the model."""
 
 import re
 from typing import Any

@@ -3,10 +3,9 @@
 Logits are computed only for the trained tokens. The functions at the end test whether a model gives
 correct results if rows are packed or share their prefixes.
 
-A row is one tokenized example in `Examples`, and its trained tokens are those that have a loss.
-`sequences` is a micro-batch: each inner list has the indices of the rows that share one input
-sequence. These rows are either packed, which means concatenated, or form a prefix tree, which holds
-the tokens of their common prefixes only once. A `Forest` is a batch of such trees.
+`sequences` is a micro-batch: each inner list has the indices of the rows that share one
+input sequence. These rows are either packed, which means concatenated, or form a prefix
+tree, which holds the tokens of their common prefixes only once.
 
 Attention must stay within each row. This is done with a dense mask, or "in blocks", which computes
 only the parts that are not masked. In shapes, N is the number of trained tokens.

@@ -1,7 +1,4 @@
-"""Loads the model to train and measures its size. The model may have a LoRA adapter or none.
-
-The size (`ModelSize`) is the input for estimates of how much memory training needs.
-"""
+"""Loads the model to train and measures its size. The model may have a LoRA adapter or none."""
 
 import os
 import warnings

@@ -1,8 +1,8 @@
 """Carries AdamW's moments and step count from one training job to the next.
 
-The state is stored as safetensors files (shards), with an index that lists them. It travels
-through the Ray driver, like the trained weights, so workers need no shared folder. In this file,
-`engine` is a DeepSpeed engine.
+The state is stored as safetensors files (shards), with an index that lists them. It
+travels through the Ray driver, like the trained weights, so workers need no shared
+folder.
 """
 
 import json

@@ -3,9 +3,8 @@
 The logits of 32,768 tokens take 56 GB with their gradients if the vocabulary has 152,000 entries.
 Here only one chunk of logits exists at a time, and the backward pass computes each chunk again.
 
-`score_targets` is the entry point. A target is a token that the loss is computed on, and its source
-is the position whose output predicts it. The model's own code after the output layer is bypassed,
-so `LogitTransform` reproduces what that code does to the logits.
+The model's own code after the output layer is bypassed, so `LogitTransform` reproduces
+what that code does to the logits.
 """
 
 from collections.abc import Callable, Mapping

@@ -1,9 +1,4 @@
-"""Plans which rows are trained at each optimizer step, on which worker, and at what learning rate.
-
-A row is one training example, and is named by its index. A sequence is a list of rows that are
-concatenated (packed) into one model input. A micro-batch is a list of sequences for one forward
-pass, and the micro-batches of all workers make up one optimizer step.
-"""
+"""Plans which rows are trained at each optimizer step, on which worker, and at what learning rate."""
 
 import heapq
 import math

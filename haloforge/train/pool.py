@@ -1,7 +1,7 @@
 """A pool of training workers, which can run one job after another in a single Ray Train run.
 
-RAFT trains once in each cycle, and starting workers and loading the model each time would be slow.
-A job is one such training. The driver hands jobs to the workers through a `Progress` actor, which
+RAFT trains once in each cycle, and starting workers and loading the model each time
+would be slow. The driver hands jobs to the workers through a `Progress` actor, which
 also collects their events (such as the metrics of each step) and their files.
 
 "Moments" are the optimizer's state. A job may defer them: it then returns only the weights, and a

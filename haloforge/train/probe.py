@@ -1,9 +1,7 @@
 """Measures the probe that is stored with a trained policy (see `haloforge.model.probe`).
 
-The probe is the log-probabilities of a short fixed text. Whatever loads the policy later computes
-them again, to check that it has the trained weights.
-
-The argument `engine` is the trainer's DeepSpeed engine, which wraps the model.
+Whatever loads the policy later computes them again, to check that it has the trained
+weights.
 """
 
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,6 @@
 """The Ray actor through which the driver sends jobs to its workers, and the workers report back.
 
-The workers are Ray Train's processes, one per rank. A job is one training, such as that of one
-cycle. Workers may stay alive for several jobs.
+Workers may stay alive for several jobs.
 
 The driver calls `open`, and polls `wait` for metrics. Workers get the job from `next_job`, `push`
 the metrics of each step, send the trained files to `keep`, and report that they have finished.

@@ -1,8 +1,8 @@
 """The kinds of row that training accepts, and how each becomes a `TokenRecord`.
 
-A `ConversationRow` holds text, as in SFT. A `SampledRow` holds the tokens that an inference engine
-generated. It may be an episode, in which the model's replies alternate with observations (the
-outputs of tools). `thoughts` means the model's reasoning, such as a `<think>` block.
+A `SampledRow` holds the tokens that an inference engine generated. It may be an
+episode, in which the model's replies alternate with observations (the outputs of
+tools).
 """
 
 import math

@@ -1,9 +1,9 @@
 """Holds the model being trained (the policy) in a worker's memory from one training to the next.
 
-Rows can be batched without padding in two layouts. Packed rows are concatenated into one sequence.
-In a prefix tree, they also share the tokens of a common prefix, such as their prompt. With
-"attention in blocks", attention is computed for a few rows at a time, instead of with one mask over
-the whole sequence.
+Rows can be batched without padding in two layouts. In a prefix tree, they also share
+the tokens of a common prefix, such as their prompt. With "attention in blocks",
+attention is computed for a few rows at a time, instead of with one mask over the whole
+sequence.
 """
 
 import ctypes

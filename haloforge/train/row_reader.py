@@ -1,14 +1,11 @@
 """Scores training rows with the model on a worker, without gradients.
 
-These forward passes give the validation loss, the old log-probabilities for a PPO-style ratio, and
-the starting policy's log-probabilities for the KL penalty. They also check that the trainer agrees
-with the engines that sampled the rows. `resident.engine` is DeepSpeed's wrapper of the model,
-whereas "the engines" are the vLLM instances that sampled.
+These forward passes give the validation loss, the old log-probabilities for a PPO-style
+ratio, and the starting policy's log-probabilities for the KL penalty. They also check
+that the trainer agrees with the engines that sampled the rows.
 
-A row is one tokenized example, and is referred to by its index in `examples`. A micro-batch is a
-list of sequences, and each sequence is a list of the rows that are packed into it. A `StepPlan`
-assigns rows to optimizer steps, and `resident` holds the model, which stays in memory between
-trainings.
+A `StepPlan` assigns rows to optimizer steps, and `resident` holds the model, which
+stays in memory between trainings.
 """
 
 from collections.abc import Iterator

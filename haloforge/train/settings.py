@@ -1,7 +1,4 @@
-"""The settings of the LoRA adapter and the training loop.
-
-A `Section` is a pydantic model for one section of the configuration file.
-"""
+"""The settings of the LoRA adapter and the training loop."""
 
 from typing import Annotated, Any, Literal
 

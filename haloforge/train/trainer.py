@@ -1,9 +1,8 @@
 """Runs one training on Ray Train: encodes the rows, starts the workers and collects the result.
 
-Start with `run_training`. A training is the SFT stage, or the update in one cycle of RAFT or GRPO.
-The caller's `TrainRequest` becomes a `TrainJob`, which is what the workers get. A `TrainerPool`
-runs the workers, and restarts them if they die. An attempt is one call of `run_training`, so a
-resumed training has several.
+Start with `run_training`. The caller's `TrainRequest` becomes a `TrainJob`, which is
+what the workers get. A `TrainerPool` runs the workers, and restarts them if they die.
+An attempt is one call of `run_training`, so a resumed training has several.
 """
 
 import shutil

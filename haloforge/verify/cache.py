@@ -1,7 +1,7 @@
 """Caches judgements by content, so that a program is not run twice with the same tests and limits.
 
-A judgement is the result of compiling and testing one program. Caching pays because models repeat
-themselves: in RAFT, a third of the correct completions contain a program that was seen before.
+Caching pays because models repeat themselves: in RAFT, a third of the correct
+completions contain a program that was seen before.
 
 A program may pass or fail by chance, and one such run must not decide every later benchmark. So the
 judgement of a run serves only the verifier that made it, until a second verifier has run the

@@ -139,7 +139,6 @@ class CommandVerifier:
                 f"the command could not be run: {output.strip() or argv[0]}; check the verifier's "
                 "command"
             )
-        # `failure` gives None for a successful run, and RUNTIME_ERROR for any other exit status.
         outcome, _ = failure(result) or (Outcome.PASSED, "")
         if outcome is Outcome.RUNTIME_ERROR:
             outcome = STATUSES.get(result.exit_code, outcome)

@@ -1,7 +1,5 @@
 """Tests a toolchain on an example program in the sandbox, so that no completion is blamed for a
 broken toolchain.
-
-A toolchain is built in, or defined by a language file (`from_file` is then true).
 """
 
 import re

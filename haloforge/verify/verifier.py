@@ -4,10 +4,8 @@
 sandbox, and computes the reward. Judgements are cached, so an identical program is usually run only
 once. `verify/workers/` runs many verifiers at once.
 
-A judge prepares a `Trial`, whose `run` returns a `Judgement`: the outcome and the diagnostics. A
-verdict is a judgement with the sample's id and its reward. The setting `verifier` names a
-toolchain, or `auto`, or the user's custom verifier. A `Workplace` is the sandbox and the libraries
-for one problem. `pinned` replaces a problem's paths by unchanging snapshots.
+A judge prepares a `Trial`, whose `run` returns a `Judgement`: the outcome and the
+diagnostics.
 """
 
 import contextlib

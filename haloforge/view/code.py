@@ -1,8 +1,7 @@
 """Extracts the program from a completion and highlights it, for the sample browser (`halo-forge
 view`). The code is never run here.
 
-Most samples store only their completion, so the verifier's extraction is repeated here. An
-`Extracted` holds the code and its language.
+Most samples store only their completion, so the verifier's extraction is repeated here.
 """
 
 import re

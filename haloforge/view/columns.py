@@ -2,9 +2,6 @@
 
 Repeated strings, such as problem ids and outcomes, become integer codes. Long texts are not read
 here: `rows.py` reads them when they are shown.
-
-A shard is two Parquet files with matching rows, one of samples and one of their verdicts, and a
-`Commit` is the manifest that names these files and their number of rows.
 """
 
 from collections.abc import Sequence

@@ -1,8 +1,4 @@
-"""Explains which test a sample failed, and why the sample was not trained on.
-
-The sample browser shows these explanations. `whole` is a stored sample with its verdict, and its
-`source` is the folder that it is from, which belongs to a training cycle or to a benchmark.
-"""
+"""Explains which test a sample failed, and why the sample was not trained on."""
 
 import ast
 import re

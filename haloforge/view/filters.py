@@ -1,8 +1,6 @@
 """Filters the samples in the sample browser, sorts them, and counts their outcomes.
 
-The sample browser holds all samples of a run in a `Table`, with one NumPy array for each column. A
-column of strings holds integer codes, which `table.dictionary` translates: `all` lists the strings
-by code, and `known` returns a string's code or -1. Long texts stay on disk.
+Long texts stay on disk.
 """
 
 import math

@@ -1,10 +1,9 @@
 """An in-memory index of all samples in a run, which stays current while the run continues.
 
-The index holds only small columns, such as outcomes and rewards. `Index.table` returns a snapshot
-of them as a `Table`, in which a sample is addressed by its row number. Row numbers can change
+The index holds only small columns, such as outcomes and rewards. Row numbers can change
 between snapshots, so links identify a sample by its `SampleKey`.
 
-A shard counts once it is committed. A stamp is a value that changes when a file does.
+A shard counts once it is committed.
 """
 
 import threading

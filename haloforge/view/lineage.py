@@ -1,12 +1,4 @@
-"""Traces which policy generated a sample, and which adapters were trained on the sample.
-
-Each cycle of a run samples from the latest policy, selects and ranks the samples to train on, and
-trains the next adapter. A repair names the failed sample as its `parent`.
-
-A `Source` holds a cycle's samples (`is_cycle`), the evaluation after a cycle, or a benchmark
-(`cycle` is None). `source.first` is the folder of the first attempts, and repairs are in its
-subfolders. `Table` indexes all samples by row.
-"""
+"""Traces which policy generated a sample, and which adapters were trained on the sample."""
 
 from collections.abc import Iterator
 from pathlib import Path

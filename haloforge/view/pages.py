@@ -1,10 +1,5 @@
 """Renders the sample browser's pages as HTML without scripts.
 
-The browser is a web view of a run's samples (the model's completions) and their verdicts (the test
-results). A `Table` is a snapshot of all samples, without their long texts, and a row is a sample's
-number in it. Faults are messages about unreadable files. `with_current_table` calls a function on
-the latest snapshot, and retries if the running training has merged files away in the meantime.
-
 The templates escape every value that comes from a run's files.
 """
 

@@ -1,8 +1,7 @@
 """Looks up the problem of a sample in the `problems.parquet` that is stored with the samples.
 
-The run viewer uses this to show prompts and tests. The "problem source" is the file
-or bundled set that the run's settings name as `prompts`. A repair's field `parent` holds the id of
-the failed sample.
+The run viewer uses this to show prompts and tests. The "problem source" is the file or
+bundled set that the run's settings name as `prompts`.
 """
 
 from collections.abc import Iterable, Iterator, Mapping

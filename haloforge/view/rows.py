@@ -1,9 +1,8 @@
 """Reads complete samples, including their long texts, when they are about to be shown.
 
-The sample browser keeps only short columns in memory, in a `Table` whose rows are numbered across
-the whole run. The rest stays on disk in shards. A shard is a pair of files, one with samples and
-one with their verdicts in the same order, and a `Place` is a row in a shard. A running job may
-merge shards at any time, and reading a replaced shard raises GoneError.
+The sample browser keeps only short columns in memory, in a `Table` whose rows are
+numbered across the whole run. The rest stays on disk in shards. A running job may merge
+shards at any time, and reading a replaced shard raises GoneError.
 
 Texts are read as bytes, because they may not be valid UTF-8.
 """

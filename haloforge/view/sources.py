@@ -1,10 +1,7 @@
 """Finds the folders of judged samples in a run: cycles, evaluations and benchmarks.
 
-A cycle's folder holds its samples, and may have subfolders for its evaluation and for repairs. Any
-other folder of samples counts as a benchmark.
-
-Samples are stored in Parquet files called shards. A shard is committed once a manifest in the
-subfolder `commits` lists it, so that subfolder marks a folder of samples.
+A shard is committed once a manifest in the subfolder `commits` lists it, so that
+subfolder marks a folder of samples.
 """
 
 import os

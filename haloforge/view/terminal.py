@@ -1,11 +1,6 @@
 """Prints samples in a terminal for `halo-forge samples`.
 
 Control characters in a model's output are made visible, so that the terminal does not act on them.
-
-The run's `Index` gives a `Table`, which is a snapshot of all samples with only their small columns.
-A `FullSample` has all columns. Its `source` is the cycle or benchmark that it is from, and its
-`rank` is its position in that cycle's training set, or None if it was not kept for training. Its
-`faults` are the errors of unreadable columns, and `damaged` names the columns with invalid UTF-8.
 """
 
 import json

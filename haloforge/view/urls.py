@@ -1,9 +1,4 @@
-"""Parses the query strings of the sample browser's URLs, and builds the URLs that pages link to.
-
-The sample browser is a web page that lists a run's samples. A `Filter` selects and sorts them. Its
-`kept` says whether a sample was trained on, and its default order, "commits", is the order in which
-the samples were stored.
-"""
+"""Parses the query strings of the sample browser's URLs, and builds the URLs that pages link to."""
 
 import math
 from collections.abc import Mapping

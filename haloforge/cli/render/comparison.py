@@ -1,7 +1,7 @@
 """Formats a comparison of benchmark results as Markdown or JSON.
 
-The first model is the reference, and `comparison.pairs` compares each other model with it. A model
-wins a problem if its pass rate on it is higher than the reference's, and loses it if it is lower.
+A model wins a problem if its pass rate on it is higher than the reference's, and loses
+it if it is lower.
 """
 
 import json

@@ -1,8 +1,4 @@
-"""Prints the findings of `halo-forge doctor` as text.
-
-The command checks whether this machine is ready to use. A finding is the result of one check: its
-name, a status, what was `found`, and optional advice.
-"""
+"""Prints the findings of `halo-forge doctor` as text."""
 
 import textwrap
 from collections import Counter

@@ -1,7 +1,7 @@
 """Prints data set rows on the terminal: their turns, code and tests, and bar charts.
 
-Rows are untrusted, so nothing in them may reach the terminal as a control sequence or as markup.
-`visible` and `one_line` make such text safe to print.
+Rows are untrusted, so nothing in them may reach the terminal as a control sequence or
+as markup.
 """
 
 import json

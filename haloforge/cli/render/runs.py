@@ -1,9 +1,4 @@
-"""Formats training results as text: a table of RAFT cycles, or a summary of one training.
-
-In a cycle, the model samples completions and is trained on those that are selected. The cycle's
-record is a dict: `selection` counts its samples by outcome and how many were `kept` for training,
-`training` has its losses, and `held_out` has its scores on the validation problems, if measured.
-"""
+"""Formats training results as text: a table of RAFT cycles, or a summary of one training."""
 
 import json
 import math

@@ -1,7 +1,6 @@
 """Formats the results of benchmarks and of `halo-forge verify` as text tables.
 
-`raw_pass@k` judges the whole completion without extracting its code. A paired difference compares
-two models on the same problems.
+A paired difference compares two models on the same problems.
 """
 
 import re

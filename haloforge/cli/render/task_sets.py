@@ -1,8 +1,4 @@
-"""Formats the result of `env prepare --tasks`: which tasks are ready, and why others are not.
-
-A task is ready if its tests pass with the reference patch and fail without it. `output` is the file
-to which the ready tasks were written.
-"""
+"""Formats the result of `env prepare --tasks`: which tasks are ready, and why others are not."""
 
 from collections import defaultdict
 from collections.abc import Sequence

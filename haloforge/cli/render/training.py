@@ -1,9 +1,4 @@
-"""Formats the preview of an SFT run: its estimated size, and its first batch as text.
-
-A row is one training conversation. The argument `seen` is a `Preview`, which holds the tokenized
-rows (`examples`) and the training settings. Its `tokenizer` is None unless the first batch was
-requested, and its `estimate` is None unless the estimate was requested.
-"""
+"""Formats the preview of an SFT run: its estimated size, and its first batch as text."""
 
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass

@@ -1,7 +1,6 @@
 """Converts the results of commands to plain values for `--json`.
 
-A "tree" is the nested dict that one command prints as JSON. `displayed_location` gives a path as
-the user knows it, which is a URL for a run in cloud storage.
+A "tree" is the nested dict that one command prints as JSON.
 """
 
 import json

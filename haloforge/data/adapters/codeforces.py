@@ -1,9 +1,5 @@
 """The adapters for open-r1's Codeforces problems, and for DeepSeek-R1's answers to them.
 
-An adapter converts a row to `Adapted(problem, conversation)`: the fields of a problem with tests,
-and a conversation for SFT. Either may instead be `LeftOut`, with the reason. `text`, `number`,
-`cases` and similar functions read a column of that type.
-
 The columns of `open-r1/codeforces-cots` on the Hub follow its dataset card at revision 39ac85c. Its
 decontaminated configs have tests too. Rows with only `prompt`, `response`, `title` and `difficulty`
 are an excerpt of that data set.

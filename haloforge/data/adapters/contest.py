@@ -1,9 +1,6 @@
 """Builds the tests, limits and checkers of problems from programming contest data sets.
 
-The converters of several data sets share these helpers. A problem is built as a dict of the fields
-of `Problem`. Its `judge` names the kind of tests, and `Tests` are dicts of a standard input and its
-expected output. `LeftOut(reason)` stands for a row that cannot be used. `Adapted` holds the two
-results of a row: a problem, and a conversation for SFT.
+The converters of several data sets share these helpers.
 """
 
 import json

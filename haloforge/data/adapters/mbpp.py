@@ -7,8 +7,7 @@ It reads these forms of rows:
 - The JSON Lines files that EvalPlus releases (see `haloforge/tasks/suites/evalplus.py`).
 - Rows with `task_id`, `prompt`, `tests`, `entry_point`, `test_count` and `solution`.
 
-Each row becomes a problem with tests, and a conversation for SFT. `text` and `texts` read a column
-that holds a string or a list of strings, and `solved` builds the conversation.
+Each row becomes a problem with tests, and a conversation for SFT.
 """
 
 import ast

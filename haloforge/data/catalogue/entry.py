@@ -1,9 +1,8 @@
 """An entry of the catalogue: what a data set is, where it is, and how its rows are read.
 
-The catalogue describes each known data set in a YAML file. An entry names an adapter, which is a
-converter for one family of data sets (and not a LoRA adapter). The adapter turns a row into an
-`Adapted`: a problem to sample and judge, and a conversation for SFT. Either may instead be a
-`LeftOut`, which says why the row gives none. `place` is a row's file and line, for error messages.
+The adapter turns a row into an `Adapted`: a problem to sample and judge, and a
+conversation for SFT. Either may instead be a `LeftOut`, which says why the row gives
+none.
 """
 
 from contextlib import suppress

@@ -1,8 +1,7 @@
 """The last step of `data generate`, which asks an LLM to write problems with tests and a solution.
 
-It parses, verifies and deduplicates the LLM's stored responses (`Answers`), and writes the rows
-that pass. It sends no requests. A `Slot` describes one request, and `slot.request` is the request's
-id, which is also the id of the resulting problem.
+It parses, verifies and deduplicates the LLM's stored responses (`Answers`), and writes
+the rows that pass. It sends no requests.
 
 Responses are processed in the order of their requests, not of their arrival, so the same responses
 always give the same rows. They are judged before near duplicates are dropped, so that a failing

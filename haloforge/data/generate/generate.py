@@ -1,9 +1,7 @@
 """Implements `halo-forge data generate`, which asks an LLM to write programming problems.
 
-A `Topic` describes the wanted problems, such as their language and categories, and a `Backend` is
-the LLM's API server. A slot is the request for one problem. Every response is stored in a log
-(`Answers`) beside the output, so a repeated command sends only the missing requests. `keep` then
-tests the responses' solutions, and writes the good ones as rows of training data.
+Every response is stored in a log (`Answers`) beside the output, so a repeated command
+sends only the missing requests.
 """
 
 from dataclasses import dataclass

@@ -4,9 +4,9 @@ The prompt asks for three sections under headings instead of JSON, because model
 escaping code in JSON. A JSON object with the three sections as fields is accepted too, because some
 models write nothing else.
 
-`data generate` asks the LLM to invent these problems. A `Topic` describes the problems that are
-wanted: their language, their kind of tests (`judge`), the minimum number of tests, and patterns
-that a solution must or must not contain. A `Slot` is one request, with a category and a difficulty.
+A `Topic` describes the problems that are wanted: their language, their kind of tests
+(`judge`), the minimum number of tests, and patterns that a solution must or must not
+contain.
 """
 
 import ast
@@ -83,7 +83,6 @@ def _read(answer: Answer, slot: Slot, topic: Topic, model: str) -> Problem:
     fields = {
         "problem_id": slot.request,
         "group": slot.request,
-        # `append_language_request` appends a request to answer with one program in this language.
         "prompt": append_language_request(statement, topic.language),
         "language": topic.language,
         "judge": topic.judge,
@@ -220,7 +219,6 @@ def _stdio_tests(section: Any, min_tests: int) -> list[dict[str, str]]:
     if isinstance(section, str):
         section = _parse_json(_first_block(section), "its list of tests")
     try:
-        # `cases` converts any known form of input/output tests to dicts with `stdin` and `stdout`.
         tests = cases(Row({"tests": section}, ""), "tests")
     except InputError as error:
         raise _RejectionError("malformed", error.without_place) from None

@@ -1,8 +1,4 @@
-"""Rejects generated problems whose tests are so weak that a probe passes them.
-
-A probe is a trivial program that should fail: it is empty, gives a constant result, or echoes its
-input. Probes are run by the code that checks references, which are the problems' known solutions.
-"""
+"""Rejects generated problems whose tests are so weak that a probe passes them."""
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from pathlib import Path

@@ -1,9 +1,5 @@
 """Builds the requests of a `data generate` run and their prompts. A repeated run gets the same
 requests.
-
-`data generate` asks an LLM to write programming problems, each with tests and a solution. A `Topic`
-describes the wanted problems: their language, their categories and difficulty levels, and their
-judge, which is the way that solutions are tested. A `Slot` is the request for one problem.
 """
 
 from collections.abc import Iterator

@@ -1,9 +1,9 @@
 """Defines the topics of generated problems. A topic is a YAML file, either bundled in `topics/` or
 written by a user.
 
-An LLM is asked to write programming problems on the topic, each with a solution and tests. The
-topic's `judge` names the kind of tests: input and output (`stdio`), Python asserts (`function`), a
-pytest file (`pytest`), or code that is appended to the solution (`program`).
+The topic's `judge` names the kind of tests: input and output (`stdio`), Python asserts
+(`function`), a pytest file (`pytest`), or code that is appended to the solution
+(`program`).
 """
 
 from collections.abc import Collection

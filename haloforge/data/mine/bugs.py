@@ -1,10 +1,9 @@
 """Puts small bugs into tested Python functions, and makes a problem from each bug that the tests
 catch.
 
-A bug is one mutation of a function's body, such as a swapped operator. Its problem has a
-`setup_patch` that puts the bug into the project, a prompt that shows the failing test, and the fix
-as its reference solution. A `Reach` is a test that runs a function, and a `Reason` says why a
-function yields no problem.
+A bug is one mutation of a function's body, such as a swapped operator. Its problem has
+a `setup_patch` that puts the bug into the project, a prompt that shows the failing
+test, and the fix as its reference solution.
 """
 
 from collections import defaultdict

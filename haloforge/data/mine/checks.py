@@ -1,13 +1,11 @@
 """Runs a Python project's tests in the sandbox, in order to mine coding problems from it.
 
-`collect` finds the tests, and `trace` records which functions each test reaches. `functions` lists
-the functions that could become problems. `check` validates a problem that asks for a function's
-body, and `caught_bugs` finds bugs for problems that ask for a fix. Each of these steps returns a
-plain JSON value, so that its result can be stored and reused.
+`check` validates a problem that asks for a function's body, and `caught_bugs` finds
+bugs for problems that ask for a fix. Each of these steps returns a plain JSON value, so
+that its result can be stored and reused.
 
-`base` is a template problem with the project and its test command. A `Trace` is the record of one
-test, with a status such as "found", "passed", "failed" or "slow". A `Reason` says why a problem is
-left out. A project's `grantable` permissions are those that this machine's sandbox can safely give.
+A project's `grantable` permissions are those that this machine's sandbox can safely
+give.
 
 A test may need sandbox permissions, such as network access on loopback. The steps look for the
 fewest permissions that suffice, so that mined problems do not weaken the sandbox without need.

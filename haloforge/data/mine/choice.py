@@ -1,8 +1,7 @@
 """Chooses the tests for a problem that is mined from a function of a Python project.
 
-The project's tests have been run under a tracer, which recorded the functions and branches that
-each test reached. A problem needs few enough tests to be judged quickly. A test's cost is its
-number of traced steps (calls and lines), because measured times differ between runs.
+A problem needs few enough tests to be judged quickly. A test's cost is its number of
+traced steps (calls and lines), because measured times differ between runs.
 """
 
 from collections import Counter

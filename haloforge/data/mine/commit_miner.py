@@ -2,11 +2,6 @@
 
 As there, `fail_to_pass` lists the tests that the commit makes pass, and `pass_to_pass` lists those
 that pass both before and after it.
-
-`Mining` holds the context of the command `data mine`: the project's location, the user's `choices`,
-the rules for the project's language (`ecosystem`), and a `base` problem with the fields that all
-problems share. A commit is named by the first 12 digits of its hash, and a `Reason` says why it
-gives no problem.
 """
 
 import math

@@ -1,9 +1,4 @@
-"""Builds the part of a prompt that says what the tests require beyond the function's docstring.
-
-`data mine` hides the body of a project's function (a `Candidate`), and asks a model to write it.
-The function's `head` is its signature and docstring. A `Reach` records what one test did with the
-function: the `branches` that it ran, and some `calls` with their results.
-"""
+"""Builds the part of a prompt that says what the tests require beyond the function's docstring."""
 
 import functools
 import re

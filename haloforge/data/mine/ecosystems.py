@@ -1,8 +1,4 @@
-"""Detects a project's language, its source files, and the command that runs its tests.
-
-`halo-forge data mine` needs these to turn a project into training problems. `Files` maps each path
-in the project to its content.
-"""
+"""Detects a project's language, its source files, and the command that runs its tests."""
 
 import re
 from abc import ABC, abstractmethod

@@ -1,9 +1,9 @@
 """Turns a software project and its tests into training problems, for `halo-forge data mine`.
 
-A problem asks the model to write a removed function, to fix an inserted bug, or to redo a commit,
-and the project's tests judge it. A `Miner` makes one of these kinds. Its `findings` come from a
-first run of the tests, and its `candidates` map the id of each function or commit to its file. Each
-candidate gives problems, or a `Reason` why it gives none. `Choices` are the command's options.
+A problem asks the model to write a removed function, to fix an inserted bug, or to redo
+a commit, and the project's tests judge it. A `Miner` makes one of these kinds. Its
+`findings` come from a first run of the tests, and its `candidates` map the id of each
+function or commit to its file.
 """
 
 import functools

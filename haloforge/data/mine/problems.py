@@ -3,9 +3,6 @@
 A problem shows the function's signature and docstring (its `head`) and asks for its body. Some of
 the project's own tests judge the answer. They are chosen to fit the test budget, a limit on the
 work that one problem's tests may do.
-
-A `Reach` records what one test did with a function, such as the branches that it ran. A `Reason`
-says why a function was left out.
 """
 
 import re

@@ -1,7 +1,7 @@
 """Builds the prompt that asks for a function, with as much context as the token budget allows.
 
-`data mine` turns the functions of a user's project into problems. A `Candidate`'s `head` is its
-signature and docstring, and its `context()` is pieces of the code around it.
+A `Candidate`'s `head` is its signature and docstring, and its `context()` is pieces of
+the code around it.
 """
 
 from collections.abc import Callable, Iterable, Sequence

@@ -1,10 +1,4 @@
-"""Runs a project's whole test command once, and narrows it to the suites that a problem needs.
-
-`data mine` makes problems from a project, for example by putting a bug into a function. Such a
-problem is judged faster if it runs only the suites that notice the bug. A suite is a group of
-tests that a runner, such as `cargo test`, can run alone: a file or a test program. The baseline
-is the run of all tests on the unchanged code. A `trials.Suite` is the result of one whole run.
-"""
+"""Runs a project's whole test command once, and narrows it to the suites that a problem needs."""
 
 import shlex
 from collections import Counter

@@ -1,13 +1,4 @@
-"""Runs a Python project's tests once with tracing, to learn which tests reach each function.
-
-`data mine` turns a project's functions into problems, and each problem needs the tests that run its
-function. `find_tests` lists the tests, and `survey` traces them. Their `base` is a problem that
-holds the project and its test command, and `workers` run the tests in sandboxes.
-
-A `Trace` is the record of one test. Its status is "found" if the test was only collected, and
-"passed", "failed", "slow" or the like after a run. A `Reach` is what one test did with one
-function: the branches that it took, the constant that it `returned`, and some example `calls`.
-"""
+"""Runs a Python project's tests once with tracing, to learn which tests reach each function."""
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence

@@ -3,13 +3,8 @@
 These languages have no tracing that shows which tests reach a function. Instead, the function is
 replaced with a version that always fails, and the suites that then fail are used as its tests.
 
-A suite is a group of tests that can run alone, such as a test file. Each small change (mutation)
-that those tests catch becomes a problem, which shows the failure and asks for a fix. A function
-that gives no problem gets a `Reason` instead.
-
-A `Function` has its `candidate` (its path, `head` and `body`), the `comment` above it, its possible
-`mutations`, and `broken`, the body that always fails. `Mining` has the project's files (`frozen`),
-the user's options (`choices`), a template problem (`base`), and `count`, which counts tokens.
+Each small change (mutation) that those tests catch becomes a problem, which shows the
+failure and asks for a fix.
 """
 
 from collections.abc import Callable, Mapping, Sequence

@@ -2,10 +2,6 @@
 
 The project's tests run once with tracing, which shows the tests that reach each function. Those
 tests then judge the function's problem.
-
-`Mining` holds the inputs: `frozen` is a fixed copy of the project, `choices` are the user's
-options, and `workers` run jobs in sandboxes, on threads or on Ray. `base` is a template problem
-with the fields that all problems share, such as the test command.
 """
 
 from collections.abc import Sequence

@@ -3,10 +3,9 @@
 Mining makes problems from a repository, for example by adding bugs or by taking commits that fix
 one. Each step returns a plain JSON value, so that its result can be stored.
 
-`verifier.patched_project(problem)` gives a project whose tests can be run with changed files. Its
-`run_trusted` runs them once. Its `prove` also checks the pass for forgery, as judging does, and
-raises ProblemFaultError for a failure. Its `fix` has the changes of the problem's known correct
-solution.
+`verifier.patched_project(problem)` gives a project whose tests can be run with changed
+files. Its `run_trusted` runs them once. Its `prove` also checks the pass for forgery,
+as judging does, and raises ProblemFaultError for a failure.
 """
 
 import functools

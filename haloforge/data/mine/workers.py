@@ -122,7 +122,6 @@ class Workers:
         waiting = [*key_of_task]
         while waiting:
             ready, waiting = ray.wait(waiting)
-            # `call` fetches the result, and reports a failure under the given heading.
             [result] = call(ready, "mining stopped")
             yield key_of_task[ready[0]], result
 

@@ -1,8 +1,7 @@
 """Infers a function's signature from the arguments and results of its recorded calls.
 
-Porting a Python problem to typed languages needs these types. The calls were recorded while the
-problem's tests ran against its reference solution. NotPortableError gives the reason why a problem
-cannot be ported.
+Porting a Python problem to typed languages needs these types. The calls were recorded
+while the problem's tests ran against its reference solution.
 """
 
 import ast

@@ -2,9 +2,6 @@
 
 A problem's reference solution is run on its tests, and the calls and their results are recorded.
 These become tests for any language. Progress is saved, so an interrupted run resumes.
-
-A sidecar records the file's origin, the sidecars of its `parents`, and the `filters` with which it
-was made.
 """
 
 import json

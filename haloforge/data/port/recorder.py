@@ -4,9 +4,8 @@ This file is sent as text, so it imports only the standard library, and must wor
 Each printed line has `MARKER`, followed by the `repr` of a tuple: the function's name, its
 arguments by name, and its result.
 
-Porting translates a Python problem to other languages, with the recorded calls as its tests.
-`record_calls` records the calls that the problem's own tests make. `run_inputs` calls the reference
-on given inputs, including newly generated ones. In both, `solution` is the reference's globals.
+Porting translates a Python problem to other languages, with the recorded calls as its
+tests.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """Loads the benchmarks for the contamination check: the benchmarks that are available on this
 machine, and the files that the user names.
 
-The check warns of training rows that contain a benchmark's problem. A `Task` is such a problem,
-reduced to its id, its prompt and its solutions by language.
+The check warns of training rows that contain a benchmark's problem.
 """
 
 from collections.abc import Iterable, Sequence

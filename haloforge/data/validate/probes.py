@@ -2,8 +2,6 @@
 
 A probe ignores its problem: it is empty, or gives the same result for every input. Some mutants are
 still correct, so a single passing mutant proves nothing.
-
-A problem's `reference` maps languages to correct solutions. Its judge gives the form of its tests.
 """
 
 import ast

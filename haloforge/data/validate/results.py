@@ -1,7 +1,7 @@
 """The settings of `data validate`, and its results for all rows. Most of the data for each row is
 kept on disk instead of in memory.
 
-A fault makes a row invalid ("bad"), and a warning does not. Both are a `Kind` with a message.
+A fault makes a row invalid ("bad"), and a warning does not.
 """
 
 import json

@@ -1,8 +1,7 @@
 """Checks one row of a data file for `data validate`, and extracts what later checks need.
 
-A row is either an SFT row, which is a conversation that ends with the assistant's answer, or a
-problem, which is a prompt that usually has tests and a reference solution. Checks that compare
-rows or run code are made elsewhere, but `Kind` lists their faults too.
+Checks that compare rows or run code are made elsewhere, but `Kind` lists their faults
+too.
 """
 
 import json

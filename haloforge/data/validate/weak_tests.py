@@ -2,9 +2,6 @@
 
 Two kinds of wrong program are tried: mutants, and probes, which are empty or give a constant
 result.
-
-This is a step of `data validate`. `files` holds the data set, and `found` has the results of the
-earlier steps by row number: `found.bad` marks the invalid rows, and `found.warn` adds a warning.
 """
 
 from collections.abc import Iterator, Sequence

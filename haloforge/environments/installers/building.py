@@ -1,8 +1,8 @@
 """Copies a Python project for its build, and keeps the files that the build adds to the sources.
 
-The sources stay out of an environment, because the tests must import them as the model has edited
-them. Its subfolder `PYTHON` holds installed libraries, and `GENERATED` holds built files that
-belong among the sources. A `Package` is a part of the project that can be installed.
+The sources stay out of an environment, because the tests must import them as the model
+has edited them. Its subfolder `PYTHON` holds installed libraries, and `GENERATED` holds
+built files that belong among the sources.
 """
 
 import re
@@ -34,7 +34,6 @@ def copy_checkout(folder: Path, copy: Path) -> None:
     def is_left_out(path: Path) -> bool:
         is_special = not (path.is_file() or path.is_dir() or path.is_symlink())
         is_ignored = path in ignored and not VERSION_FILE.fullmatch(path.name)
-        # `is_installed` recognises folders of installed packages, such as a virtual environment.
         is_tool = path.name in (".git", "__pycache__") or is_installed(path)
         return is_special or is_ignored or is_tool or copy.is_relative_to(path)
 

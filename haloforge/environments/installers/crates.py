@@ -1,8 +1,7 @@
 """Fetches a manifest's crates with Cargo. They are kept as sources for projects, and as compiled
 libraries for single-file programs.
 
-The manifest is a project's Cargo.toml, or only a list of dependencies. To get the compiled
-libraries, an empty crate with the same dependencies is built.
+To get the compiled libraries, an empty crate with the same dependencies is built.
 """
 
 import json

@@ -1,9 +1,4 @@
-"""Chooses the Python for a project from the installed interpreters.
-
-`Places` names the tools that sandboxes use. Its `python` is the setting `verify.python`, or is
-empty for the system's Python, `box_python()`. A `Package` is one of the project's local packages,
-the main one first, and its `python` is its `requires-python`.
-"""
+"""Chooses the Python for a project from the installed interpreters."""
 
 import os
 import re

@@ -1,8 +1,4 @@
-"""Reads the packages of a Python project, and the dependencies that their manifests declare.
-
-A manifest is a pyproject.toml, setup.py or setup.cfg. `table(data, *keys)` looks up a path of keys
-in a parsed manifest, and gives an empty dict if one is missing.
-"""
+"""Reads the packages of a Python project, and the dependencies that their manifests declare."""
 
 import ast
 import re
@@ -181,7 +177,6 @@ def _packages_below(folder: Path, depth: int) -> Iterator[Path]:
     if not depth:
         return
     for path in sorted(folder.iterdir()):
-        # `is_installed` recognises folders of installed packages, such as a virtual environment.
         if path.is_dir() and not (_NOT_A_PACKAGE.fullmatch(path.name) or is_installed(path)):
             yield from [path] if has_manifest(path) else _packages_below(path, depth - 1)
 

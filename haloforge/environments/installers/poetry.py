@@ -1,8 +1,4 @@
-"""Converts Poetry's dependency tables to standard requirements, which uv can resolve.
-
-The argument `tool` is the table `[tool]` of a pyproject.toml. `table(tool, "poetry", "extras")`
-returns a nested table, or an empty one if it is missing.
-"""
+"""Converts Poetry's dependency tables to standard requirements, which uv can resolve."""
 
 import re
 from collections.abc import Iterator, Mapping

@@ -1,10 +1,9 @@
 """Builds a Python project, and installs the libraries that its tests need.
 
-The result is an environment: a folder of libraries that sandboxes use to run the project's tests
-without a network. Python's libraries go into its subfolder `PYTHON`. The project's sources stay out
-of it, because the tests must import the version that a model has edited. A `Package` is a local
-folder with Python packaging metadata, and a project may have several, as in a uv workspace. A
-`Chosen` holds the extras, groups and lines of requirements files that one package's tests need.
+The result is an environment: a folder of libraries that sandboxes use to run the
+project's tests without a network. Python's libraries go into its subfolder `PYTHON`.
+The project's sources stay out of it, because the tests must import the version that a
+model has edited.
 """
 
 import os

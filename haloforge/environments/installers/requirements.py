@@ -1,9 +1,4 @@
-"""Chooses which of a project's declared dependencies its tests need.
-
-A `Package` holds what a Python project declares: its dependencies in `requires`, and lists of
-requirements by name in `extras` and `groups`. `name_of` gives the normalised package name in a
-requirement, such as `numpy` for `NumPy>=2`.
-"""
+"""Chooses which of a project's declared dependencies its tests need."""
 
 import json
 import re

@@ -1,7 +1,4 @@
-"""Helpers for installing a project's libraries: they read manifests and run package managers.
-
-A manifest is a file that lists a project's dependencies, such as `pyproject.toml` or `Cargo.toml`.
-"""
+"""Helpers for installing a project's libraries: they read manifests and run package managers."""
 
 import configparser
 import os

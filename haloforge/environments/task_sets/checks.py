@@ -1,11 +1,8 @@
 """Checks that a task works in its environment, and caches the result on this machine.
 
-A task is a SWE-bench-style row: a repository at a commit, tests, and a gold patch, which is the
-reference solution. It is ready if its tests pass with that patch and fail without it. A `Readiness`
-is the result of the check, and its `cause` is None for a ready task.
-
-A `Build` describes how to make an environment, from a recipe and a commit. A `PlannedTask` has no
-build if its row names an existing environment.
+A task is a SWE-bench-style row: a repository at a commit, tests, and a gold patch,
+which is the reference solution. It is ready if its tests pass with that patch and fail
+without it.
 """
 
 import json

@@ -1,8 +1,5 @@
 """Works out which git clones and environments a file of SWE-bench-style tasks needs.
 
-A `Recipe` says what to install, and a `Build` is a recipe applied to one commit, which several
-tasks can share.
-
 The file's rows are not kept in memory, because the lists of tests in some datasets take gigabytes.
 """
 

@@ -1,9 +1,8 @@
 """Prepares a set of tasks: clones their repositories, builds their environments and checks each
 task. It then writes the tasks that are ready, and a report on all tasks.
 
-A task's recipe says how to install its libraries, and its `build` is one such installation, which
-the tasks of one version of a project share. A `Readiness` is the result of checking a task. Its
-`cause` says why the task is not ready, so a ready task has none.
+A `Readiness` is the result of checking a task. Its `cause` says why the task is not
+ready, so a ready task has none.
 """
 
 from collections.abc import Collection, Iterator, Sequence

@@ -1,8 +1,7 @@
 """Builds the Python project of a SWE-bench-style task, and installs its libraries with uv.
 
-The task's recipe says what to install: packages, dependency files and `pip install` commands.
-Callers run `build` and then `install`. Both add to `environment`, the folder of libraries with
-which the task's tests will run.
+Callers run `build` and then `install`. Both add to `environment`, the folder of
+libraries with which the task's tests will run.
 """
 
 from collections.abc import Sequence

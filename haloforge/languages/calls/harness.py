@@ -1,8 +1,6 @@
 """Turns a solution's function into a program that calls it on the arguments of each test.
 
-This lets one problem be tested in many languages. Its `Signature` gives the function's name and
-types independently of any language. A `Type` has a `kind`, such as `int` or `list`, and `parts`,
-which are its nested types. A `Call` is one test, with its arguments and expected result.
+This lets one problem be tested in many languages.
 """
 
 import re

@@ -1,8 +1,8 @@
 """Generates the Python program that tests a solution by calling its function.
 
-Each test is a list of arguments with an expected result. The generated test driver reads the
-arguments from a file, calls the function and prints each result. The results are compared outside
-the program, so it never sees the expected values.
+The generated test driver reads the arguments from a file, calls the function and prints
+each result. The results are compared outside the program, so it never sees the expected
+values.
 """
 
 import re

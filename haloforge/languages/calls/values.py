@@ -2,9 +2,6 @@
 
 As in LiveCodeBench, a test stores its arguments as JSON, one on each line, and its result as JSON
 too. In this form, a tuple becomes a list and an integer key becomes a string.
-
-A `Signature` gives the types of a function's parameters and result, independently of any language.
-Each `Type` has a `kind`, such as "list", and its nested types in `parts`.
 """
 
 import json

@@ -1,10 +1,10 @@
 """Decides when a group of samples may begin, and which groups a cycle trains on.
 
-A cycle trains on a fixed number of groups. With partial rollouts, sampling runs ahead of training,
-so a group may have tokens from older policies. A policy's version is the number of the cycle that
-produced it. A group's deadline is the last cycle in which none of its tokens is more than
-`max_staleness` versions old. For example, with `max_staleness=2`, a group that version 4 begins can
-be trained on in cycle 5, 6 or 7.
+A cycle trains on a fixed number of groups. With partial rollouts, sampling runs ahead
+of training, so a group may have tokens from older policies. A group's deadline is the
+last cycle in which none of its tokens is more than `max_staleness` versions old. For
+example, with `max_staleness=2`, a group that version 4 begins can be trained on in
+cycle 5, 6 or 7.
 
 Groups are numbered in the order in which a synchronous run would take their problems. Each group
 is trained on exactly once. The queue never holds more groups than can be trained on by their

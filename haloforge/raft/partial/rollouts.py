@@ -4,11 +4,8 @@ The vLLM engines sample groups ahead into a queue, and each cycle takes a fixed 
 groups from it. Groups are numbered from 0, in the order in which a synchronous run would sample
 them.
 
-Version N of the policy is the result of cycle N. A group's deadline is the last cycle that may
-train on it before its oldest token is more than `max_staleness` cycles old.
-
-`GroupQueue` is the queue in memory. `QueueFolder` stores its samples, and a record of the groups
-that each cycle took, so that a killed run can resume.
+`QueueFolder` stores its samples, and a record of the groups that each cycle took, so
+that a killed run can resume.
 """
 
 import threading

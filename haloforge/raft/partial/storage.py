@@ -1,8 +1,7 @@
 """Stores the queue of partial rollouts on disk.
 
-With partial rollouts, sampling continues across training cycles, so a completion may have tokens
-from several versions of the policy. A version is the number of the cycle that trained it. Groups
-are numbered, and wait in the queue until a cycle takes them for training.
+With partial rollouts, sampling continues across training cycles, so a completion may
+have tokens from several versions of the policy.
 
 Samples are committed as they arrive to `queue/N`, where N is the next cycle to take groups. A cycle
 first records which groups it takes, and then copies their samples to its folder. Killing the run at

@@ -1,9 +1,5 @@
 """Builds the report's tables that have no plot: the setup, scores, timings and failures.
 
-A `Run` holds all that was read from a run's folder. Its `results` are the scores of each
-benchmarked model, and `counted` has the statistics of the samples of each benchmark and cycle. A
-pipeline is a run that does SFT and RAFT, and benchmarks the model before and after each.
-
 The stored data may be incomplete or untrusted. `mapping` therefore turns anything but a dict into
 an empty dict, and `visible` replaces control characters. In a `Table`, `words` is the number of
 leading columns that hold text instead of numbers.

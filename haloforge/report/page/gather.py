@@ -1,8 +1,7 @@
 """Reads the folder of a pipeline, RAFT, SFT or benchmark run, finished or not, into a `Run`.
 
-A `Run` holds everything that the HTML report shows. RAFT trains in cycles of sampling and training,
-and scores them on held-out problems. A pipeline runs SFT and RAFT in subfolders, and benchmarks the
-model of each of its STAGES, such as `base` and `sft`. `layout` has the names of a run's files.
+A pipeline runs SFT and RAFT in subfolders, and benchmarks the model of each of its
+STAGES, such as `base` and `sft`.
 
 A damaged file must not prevent the report. `Files` therefore returns an empty value for a file that
 it cannot read, `mapping` turns any non-dict into `{}`, and `number` turns any non-number into None.
@@ -48,8 +47,6 @@ def gather(folder: Path) -> Run:
     settings = _settings(files)
     folders = _benchmarks(folder, kind)
     results = _comparable({name: files.result(path) for name, path in folders})
-    # `count` computes the statistics of a folder's samples, and `stored_restarts` says how often an
-    # engine was restarted while they were generated.
     benchmarks = [
         Measured(name, results.get(name), count(files, path), stored_restarts(path))
         for name, path in folders

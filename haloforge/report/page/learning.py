@@ -1,9 +1,8 @@
 """Plots of the training loss, the completions' lengths and the signs of a policy collapse.
 
-Each public function returns one plot of a run's HTML report, or None if the run has no data for it.
-A plot comes with a `finding`, which states its main numbers in a sentence, and a table of its data.
-A training is either the SFT stage or the training of one cycle, and its `facts` are the summary
-that was saved with its adapter.
+Each public function returns one plot of a run's HTML report, or None if the run has no
+data for it. A plot comes with a `finding`, which states its main numbers in a sentence,
+and a table of its data.
 """
 
 import math

@@ -1,9 +1,8 @@
 """Plots of benchmark and validation metrics, measured on problems that are not trained on.
 
-They are part of a run's HTML report. A `Result` is one model's benchmark, and its `measures` map
-names such as `pass@1` to a mean with a confidence interval. Each plot comes with a sentence that
-states its finding and a table of its numbers, and is None if the run has no such results. The
-module `svg` wraps matplotlib, and a "look" is the colour and line style of one data series.
+Each plot comes with a sentence that states its finding and a table of its numbers, and
+is None if the run has no such results. The module `svg` wraps matplotlib, and a "look"
+is the colour and line style of one data series.
 """
 
 from collections.abc import Mapping

@@ -1,11 +1,6 @@
 """Plots of the samples' outcomes and rewards, and of their selection for training.
 
-A stage is a training cycle or a benchmark. `run.counted` maps each stage's name, such as `cycle 2`,
-to the `Counts` of its samples.
-
-Each `Plot` has a chart, a sentence that sums it up (`finding`), and a table of its numbers. A
-function returns None if the run has nothing to plot. `svg.stacked` takes a width, a height, the
-names of the bars, the segments' shares and fills, and the number of `columns` in the legend.
+A function returns None if the run has nothing to plot.
 """
 
 from collections.abc import Iterable, Mapping

@@ -1,9 +1,4 @@
-"""The data classes that hold what the HTML report reads from a run's folder.
-
-`Run` is the root. A run is an SFT training, a RAFT training, a benchmark, or a pipeline of these.
-RAFT works in cycles, which each sample, judge and train. `Counts` holds statistics of judged
-samples, and `Result` holds a finished benchmark's metrics, such as pass@1.
-"""
+"""The data classes that hold what the HTML report reads from a run's folder."""
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Picks a few samples to show in the report. Their code is only displayed, and is never run.
 
-Shards are stored in one folder for each training cycle or benchmark.
-
 A model wrote these texts, so they must be escaped. Pygments escapes the highlighted code, and the
 template escapes everything else.
 """

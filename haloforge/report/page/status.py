@@ -1,8 +1,5 @@
 """Determines whether a run has finished, is running or was stopped, and at which step.
 
-A run is a benchmark, SFT, RAFT, or a pipeline. A pipeline runs SFT and then RAFT, and benchmarks
-the model before and after each. Its optional control continues SFT for as long as RAFT took.
-
 The run's files may be incomplete or damaged, so values are read with `mapping` and `number`, which
 return `{}` and None for a value of the wrong type.
 """

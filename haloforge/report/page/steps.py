@@ -1,7 +1,4 @@
-"""Plots the training curves of a run with short cycles, in which a cycle is one on-policy step.
-
-Each cycle has a record of statistics, whose section `selection` describes its samples.
-"""
+"""Plots the training curves of a run with short cycles, in which a cycle is one on-policy step."""
 
 import math
 from collections.abc import Sequence

@@ -1,10 +1,4 @@
-"""Plots worker utilization and throughput for a run's HTML report.
-
-`run.activity` is a log of short intervals. Each belongs to a stage, such as a RAFT cycle, and to a
-phase within it, such as training. A `Timeline` spreads the intervals over equal time bins, and
-replaces long pauses with narrow `gaps`. A `Tally` sums intervals. Each plot comes with a `finding`,
-a sentence that sums it up, and with a table of its numbers. A run without data gives no plot.
-"""
+"""Plots worker utilization and throughput for a run's HTML report."""
 
 from dataclasses import dataclass
 from typing import Any

@@ -1,13 +1,11 @@
 """Finds the warnings that appear at the top of the report, with the most serious first.
 
-They say why a run stopped, or why its numbers may be misleading. Each finder in `_FINDERS` yields
-the texts of one kind of warning, from these parts of a `Run`:
+Each finder in `_FINDERS` yields the texts of one kind of warning, from these parts of a
+`Run`:
 
 - `results` has the metrics of each finished benchmark, by name.
 - `scores` has the metrics on held-out problems after each training cycle. Cycle 0 is the start.
 - `counted` has the `Counts` of the judged samples in each benchmark and cycle, by name.
-
-`visible` escapes control characters in text from the run's files.
 """
 
 from collections import Counter

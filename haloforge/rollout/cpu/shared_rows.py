@@ -1,7 +1,5 @@
 """Saves time in a CPU engine by skipping the duplicate rows of a batch.
 
-The engine is vLLM on a CPU, and a row is the hidden state of one token in a layer's input.
-
 The samples of a problem each recompute the end of its prompt, because vLLM's cache shares only
 whole blocks. They also often begin with the same tokens. Each such row costs time on a CPU, whereas
 a decoding GPU mostly waits for the weights. Rows are compared by value, so sharing cannot mix up

@@ -1,8 +1,7 @@
 """Gets the replies of an episode from a server.
 
-An episode is played in a verifier actor, but only the driver has the client for the server, so a
-relay actor passes each request on. `ServedEpisodes` begins the episodes on the driver,
-`ServedAgent` is sent to the verifiers, and it creates one `ServedChatModel` for each episode.
+An episode is played in a verifier actor, but only the driver has the client for the
+server, so a relay actor passes each request on.
 
 Each reply is logged. An episode that starts over therefore repeats only its commands, and no turn
 is paid for twice.

@@ -1,8 +1,5 @@
 """Gets samples from a model on an OpenAI-compatible server.
 
-`ModelServer` describes the server. `ServerSource` requests the samples that a folder lacks, has
-them judged, and commits them.
-
 Two settings limit tokens: `answer_tokens` applies to one reply, and `max_tokens` is the budget for
 all requests together.
 """

@@ -1,9 +1,4 @@
-"""The base class of all sources of samples, such as vLLM engines or a server, and their job.
-
-`SampleSource.fill` finds the samples that a folder lacks, and has a subclass generate them. The
-subclass hands them to `PendingSamples`, which commits them and repeats passes until none is
-missing.
-"""
+"""The base class of all sources of samples, such as vLLM engines or a server, and their job."""
 
 import os
 import threading

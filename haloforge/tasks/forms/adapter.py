@@ -1,8 +1,4 @@
-"""Defines data set adapters, which convert a third-party data set's rows to haloforge's formats.
-
-A row may give a problem (a prompt with tests, for sampling and judging), a conversation (a prompt
-with its answer, for SFT), or both. These adapters are unrelated to LoRA adapters.
-"""
+"""Defines data set adapters, which convert a third-party data set's rows to haloforge's formats."""
 
 import re
 from collections.abc import Callable

@@ -63,7 +63,6 @@ def adapt_instruction(row: Row, options: InstructionOptions) -> Adapted:
 def _metadata(row: Row) -> dict[str, Any]:
     """Returns the fields of a row that identify and describe its problem, such as the id and the
     license."""
-    # `as_name` converts numeric ids and labels to strings.
     as_strings = Row({name: as_name(row.get(name)) for name in _METADATA}, row.place)
     metadata: dict[str, Any] = {name: text(as_strings, name).strip() for name in _METADATA}
     return {name: value for name, value in metadata.items() if value} | labels(row)

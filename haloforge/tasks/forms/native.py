@@ -1,11 +1,6 @@
 """Converts a row of a user's file to a problem or a conversation. The row's fields decide which
 form it has.
 
-A problem is a question to sample answers for, usually with tests and a known correct solution, its
-reference. A conversation includes the answer, and is for SFT. The entry points are `problem_in` and
-`conversation_in`. Each first parses the row as if it had haloforge's format. If that fails,
-`adapt_user_row` tries the other known forms.
-
 - `Adapted` holds both readings of a row, `problem` and `conversation`. A reading that the row does
   not give is a `LeftOut` with the reason.
 - `answered` is true if the caller wants the conversation, and false if it wants the problem.

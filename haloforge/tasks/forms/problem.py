@@ -1,9 +1,8 @@
 """Converts rows that use haloforge's field names to problems, in whatever form the data set stores
 the values.
 
-A row yields a problem, which is a prompt with tests, and if possible a conversation for SFT. A
-`Row` is a dictionary whose `place` names its origin for error messages. Rows in the format of the
-RL library verl are converted here too.
+A row yields a problem, which is a prompt with tests, and if possible a conversation for
+SFT. Rows in the format of the RL library verl are converted here too.
 """
 
 from contextlib import suppress
@@ -54,7 +53,6 @@ def adapt_problem(row: Row, options: LanguageOptions) -> Adapted:
     """
     row = Row(_with_mapped_columns_read(without_empty(row)), row.place)
     json_fields = {*row} & {"messages", "limits", "tags", "stop"}
-    # `unpacked` parses a value if it is JSON text.
     fields = without_empty({**row, **{name: unpacked(row, name) for name in json_fields}})
     conversation = _split_off_answer(fields, row.place) if "messages" in fields else None
     if options.language:

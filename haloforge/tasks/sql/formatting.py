@@ -3,8 +3,6 @@
 By default, a prompt begins with the database's `CREATE` statements, which `SHOWN_SCHEMA` matches.
 The settings can shorten or remove this schema, add hints about the tables, columns and values that
 the question mentions, and give all reference queries one style. Ids and verdicts do not change.
-
-An argument `place` says where a row or problem is, for error messages.
 """
 
 import re
@@ -82,7 +80,6 @@ def prompt_for(database: str, question: str, settings: SqlSettings) -> str:
         raise InputError("the question is empty; expected a question about the database")
     # A SQL problem needs a reference, so it gets a placeholder.
     row = {"prompt": question, "database": database, "reference": "SELECT 1"}
-    # `with_answer_instructions` appends the request to answer in a `sql` code block.
     problem = with_answer_instructions(problem_in(row, database))
     return str(formatted_problems([problem], settings)[0].prompt)
 

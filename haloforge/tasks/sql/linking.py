@@ -3,10 +3,6 @@
 A small model's most common error is to take a column from a table that does not have it. Names and
 values are matched as text, as in IRNet (Guo et al., arXiv 1905.08205). The reference query is never
 read. The guess is added to the prompt as a hint.
-
-A `Mention` says that the word at one position of the question matches a table's name, one of its
-values or one of its columns. Its weight is the strength of the match. A `Source` is a SQLite
-database, and a `Link` is a foreign key from its `columns` to its `parents`.
 """
 
 import functools

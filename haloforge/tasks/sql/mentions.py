@@ -1,8 +1,7 @@
 """Finds the tables, columns and values that the words of an English question may refer to.
 
-Each match is a `Mention`, whose weight says how strongly it suggests that the question needs a
-table. Words and names are compared by their stems. A `Source` says how to open a SQLite database.
-The weights were chosen on the training databases of Spider, a text-to-SQL data set.
+Words and names are compared by their stems. The weights were chosen on the training
+databases of Spider, a text-to-SQL data set.
 """
 
 import functools

@@ -1,7 +1,5 @@
 """Reads files of predicted queries for Spider and BIRD. As in their official evaluators, a
 prediction is matched to its question by its position.
-
-Spider and BIRD are text-to-SQL benchmarks.
 """
 
 import json

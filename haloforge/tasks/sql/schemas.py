@@ -1,8 +1,7 @@
 """Describes a database in few tokens: one line for each table, and the values that a question
 mentions.
 
-The descriptions go into text-to-SQL prompts. A `Source` is a SQLite database's URI, with an
-optional script that fills it. Its profile holds its columns, keys and a sample of their values.
+The descriptions go into text-to-SQL prompts.
 """
 
 import functools

@@ -1,10 +1,4 @@
-"""Lists the public benchmarks (suites) that haloforge can run, and where their data comes from.
-
-A suite's harness is the program that produced its published results. A `Protocol` records how that
-harness measures: its sampling values, and descriptions for the results of which part of a
-completion it judges (`answer`), what code it puts before that (`before`), and its `limits`.
-The prompt style is INSTRUCT for a chat, or BASE for plain text that the model continues.
-"""
+"""Lists the public benchmarks (suites) that haloforge can run, and where their data comes from."""
 
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace

@@ -4,11 +4,11 @@ A row has inputs and a reference solution, but no expected values. The tests the
 reference on each input in their sandbox, and compare the program's results with it as EvalPlus
 0.3.1 does.
 
-Each problem's tests are Python source, made from one of two templates. With `official`, the prompts
-and time limits follow EvalPlus's harness, so that scores are comparable with published ones.
-Otherwise, haloforge's own protocol applies, with one time limit for all inputs. The "base" inputs
-are the original benchmark's, and the "plus" inputs are those that EvalPlus added. `style` chooses
-between a chat prompt (INSTRUCT) and plain text to continue.
+Each problem's tests are Python source, made from one of two templates. With `official`,
+the prompts and time limits follow EvalPlus's harness, so that scores are comparable
+with published ones. Otherwise, haloforge's own protocol applies, with one time limit
+for all inputs. The "base" inputs are the original benchmark's, and the "plus" inputs
+are those that EvalPlus added.
 """
 
 import json

@@ -1,9 +1,4 @@
-"""Loads the problems of a suite, which is a published benchmark such as HumanEval.
-
-A `Suite` names its data files, their expected digest, and the function `adapt` that converts their
-rows to problems. Missing data is downloaded if it is a single file. A prompt `Style` is "instruct"
-for a chat, or "base" for plain text that the model continues.
-"""
+"""Loads the problems of a suite, which is a published benchmark such as HumanEval."""
 
 import gzip
 import hashlib

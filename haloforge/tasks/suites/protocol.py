@@ -1,8 +1,7 @@
 """Defines the ways in which a model can be measured on a suite.
 
-A suite's harness is the program that produced its published results, such as EvalPlus. A protocol
-fixes how completions are prompted, sampled and judged, so results are comparable only within one
-protocol.
+A protocol fixes how completions are prompted, sampled and judged, so results are
+comparable only within one protocol.
 """
 
 from dataclasses import dataclass

@@ -8,9 +8,6 @@ A model writes such a patch to change a project. For example:
     -    return a - b
     +    return a + b
     *** End Patch
-
-A `Cursor` reads the completion line by line. A `Draft` holds the project's files in memory while
-they are edited, and writing None to it deletes a file.
 """
 
 import re

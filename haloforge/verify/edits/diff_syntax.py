@@ -1,11 +1,7 @@
 """Parses unified diffs, both the exact diffs that tools write and the sloppy diffs of models.
 
-Models omit headers, miscount lines and write prose around a diff, so the main difficulty is to find
-where a hunk ends. A line's mark is its first character: `+`, `-` or a space.
-
-A `Cursor` reads the text by lines. `peek(n)` returns the line n lines ahead, or "" at the end, and
-`exact(n)` also keeps its CRLF. `take` consumes a line, and `is_fenced` is true inside a Markdown
-code block. `Labels` tracks the files that the prose has named, for diffs that name none.
+Models omit headers, miscount lines and write prose around a diff, so the main
+difficulty is to find where a hunk ends.
 """
 
 import codecs

@@ -1,9 +1,4 @@
-"""Applies the unified diffs in a model's completion to a project, and writes changes as diffs.
-
-A diff is applied to a `Draft`, which holds the project's files in memory with the edits so far.
-Writing None to a path deletes the file. `draft.notes` lists the parts of edits that were
-skipped, and `draft.resolve` turns a path as the model wrote it into a path of the project.
-"""
+"""Applies the unified diffs in a model's completion to a project, and writes changes as diffs."""
 
 import re
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,8 +1,6 @@
 """Locates and applies a diff's hunks in a file, either by Git's rules or leniently.
 
-The diffs are written by models, which often get line numbers and context lines wrong. A line's mark
-is its first character: a space for context, a minus for a removed line, or a plus for an added
-line. `shift` is always the number of lines by which earlier hunks have lengthened the file.
+The diffs are written by models, which often get line numbers and context lines wrong.
 """
 
 from collections.abc import Callable, Sequence

@@ -1,10 +1,4 @@
-"""Works out which file an edit is for, from the prose that precedes the edit in a completion.
-
-Prose names a file either in a label, which is a line with only a path (`### src/cart.py`), or in a
-mention, which is a path inside a sentence. A `Draft` holds the project's files while they are
-edited. Its `existing` keeps the names that are real files, its `is_path` guesses whether a word is
-a path, and its `shown` lists the files that the prompt shows.
-"""
+"""Works out which file an edit is for, from the prose that precedes the edit in a completion."""
 
 import re
 from collections.abc import Sequence

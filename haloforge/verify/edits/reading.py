@@ -1,14 +1,5 @@
 """Splits a completion into edits. It is read once from top to bottom, so that each line belongs
 either to one edit or to the prose.
-
-An `Edit` says which lines change, as a search-and-replace block, an `apply_patch` patch or a
-unified diff. A `Rewrite` is a code block without such markers, which may be a whole file or only an
-example. Nothing is applied here. The `Draft` holds the project's files in memory, and is consulted
-to tell paths from other words.
-
-A label is a line that contains only a path. `Labels` follows the prose to tell which file comes
-next: `unused` is the last label if no edit has followed it, and `announced` is a new file that a
-sentence such as "Create `a.py`:" introduces.
 """
 
 import re

@@ -1,11 +1,8 @@
 """Applies code blocks that have no edit markers.
 
-Such a block may be a whole file, some Python definitions, or only an explanation. `Rewrite`
-proposes a change and rates how likely it is to be intended, and `completions.py` decides whether to
-apply it.
+Such a block may be a whole file, some Python definitions, or only an explanation.
 
-A `Draft` holds the project's files with the edits made so far, and `draft.shown` lists the files in
-the prompt. The rating is an `Effect`, from the most to the least likely to be an edit:
+The rating is an `Effect`, from the most to the least likely to be an edit:
 
 - REPLACES: the block replaces the file or some of its definitions.
 - SHORTENS: the block names the file, but lacks much of its text.

@@ -3,10 +3,8 @@
 Special tokens and reasoning tags inside a code block count as code, because a program may print
 text such as `</s>`.
 
-A fence is a run of three or more backticks or tildes. The text after it is its info string, whose
-first word is the block's language tag, such as `python`. A reasoning tag is something else: a
-marker such as `<think>`. The parser is more lenient than Markdown, because models often misplace
-or forget fences.
+The parser is more lenient than Markdown, because models often misplace or forget
+fences.
 """
 
 import re

@@ -165,7 +165,6 @@ def whole_text_as_code(text: str, language: str | None) -> Extracted | None:
 def extract(completion: str, language: str | None, wanted: Wanted = PROGRAM) -> Extracted | None:
     """Returns the program in `completion`, or None if it has no code. If `language` is given, only
     code in that language counts."""
-    # `answer_text` removes the model's reasoning.
     text = answer_text(completion)
     if language == "sql" and (query := query_in(text)):
         return Extracted(query, language)

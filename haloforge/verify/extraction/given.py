@@ -5,8 +5,7 @@ redefining it. For example, a `decode` that does nothing is correct for an `enco
 nothing. The tests therefore get the problem's copy of the helper. A function that the tests check
 directly always comes from the solution, because the task may be to repair that function.
 
-A problem's prelude is code that is put before every solution, and its entry point is the function
-under test. The `function` judge runs Python tests that use the solution's names without importing
+The `function` judge runs Python tests that use the solution's names without importing
 them.
 """
 

@@ -3,9 +3,6 @@
 EvalPlus takes the longest run of lines that parses, and keeps only its imports, the entry point and
 the definitions that the entry point uses. LiveCodeBench takes the text between the last two lines
 that contain a fence.
-
-The entry point is the function under test, and a fence is Markdown's three backticks. `UNPARSED`
-holds the exceptions that Python's parser can raise.
 """
 
 import ast

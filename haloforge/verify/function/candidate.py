@@ -174,7 +174,6 @@ class Server:
         if tag == "handle":
             return self.objects[content]
         if tag == "lent":
-            # `borrow` builds a proxy that forwards its operations to the tests through `ask`.
             number, name, special_methods, origin = content
             if number not in self.lent:
                 self.lent[number] = borrow(self.ask, number, name, tuple(special_methods), origin)

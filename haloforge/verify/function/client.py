@@ -3,12 +3,11 @@
 The tests and the solution (the model's code) run in separate sandboxes, so that the solution cannot
 read the expected values or tamper with the tests. They exchange lines of JSON through two pipes.
 
-This module runs in the tests' sandbox. Results arrive as plain data if possible, so that comparing
-them runs no code of the solution. Other results arrive as handles (see `handles.py`). A handle is a
-proxy with a NUMBER, which identifies the solution's object, and a MAKER, which is the name that the
-tests called to create that object. `proxy_state(handle, NUMBER)` reads such a field. An operator
-such as `==` sends the tests' values to an object only if the tests use its maker as a class.
-Otherwise a solution could pass by returning an object that equals everything.
+This module runs in the tests' sandbox. Results arrive as plain data if possible, so
+that comparing them runs no code of the solution. Other results arrive as handles (see
+`handles.py`). An operator such as `==` sends the tests' values to an object only if the
+tests use its maker as a class. Otherwise a solution could pass by returning an object
+that equals everything.
 """
 
 from __future__ import annotations

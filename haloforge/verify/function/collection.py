@@ -3,8 +3,8 @@
 Starting pytest takes much longer than running a plain test. pytest is therefore not used if every
 test is a function without parameters or belongs to a `unittest.TestCase`.
 
-The file is a problem's Python test code, which has already been executed. The solution runs in
-another sandbox, so its objects appear in the file's namespace as `Remote` proxies.
+The solution runs in another sandbox, so its objects appear in the file's namespace as
+`Remote` proxies.
 """
 
 from __future__ import annotations

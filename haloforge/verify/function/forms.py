@@ -4,9 +4,8 @@ pytest and unittest import the file and run the tests that it defines. `python t
 file's statements, including those under `if __name__ == "__main__"`. If these two ways differ, the
 file is run once in each way, each time with a new process for the solution.
 
-The solution runs in another sandbox. A `Tester` reports the results to the judge, and its `client`
-sends calls to the solution. `client.solution` is a proxy for the solution's module, and
-`client.lost` is set once its process is gone. `client.reading` has the tests' source and AST.
+The solution runs in another sandbox. A `Tester` reports the results to the judge, and
+its `client` sends calls to the solution.
 
 The arguments are JUDGE (`function` or `pytest`), ENTRY_POINT (the function under test), CPU_S (the
 tests' CPU limit) and REPLY_BYTES (the size limit of the solution's replies). A further argument

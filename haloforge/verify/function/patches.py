@@ -3,8 +3,7 @@
 The tests and the solution run in separate sandboxes, so a patch would otherwise not reach the
 solution. Before each request, the modules that the tests may patch are checked for changed values.
 
-This module runs in the tests' sandbox. `client.ask(operation, client.solution, ...)` sends a
-request to the solution's process, and `client.reading` holds the tests' source code and AST.
+This module runs in the tests' sandbox.
 """
 
 from __future__ import annotations

@@ -1,9 +1,8 @@
 """Runs tests with pytest in the tests' sandbox, and reports how each test ended.
 
-The solution runs in another sandbox, which the tests reach through `tester.client`. The `Tester`
-sends the results to the judge: `record` reports a pass or a failure, and `skip` a test that does
-not count. `refuse` raises BrokenTestsError, which blames the tests instead of the solution. A
-`Collection` knows what the test file has defined.
+The solution runs in another sandbox, which the tests reach through `tester.client`. The
+`Tester` sends the results to the judge: `record` reports a pass or a failure, and
+`skip` a test that does not count. A `Collection` knows what the test file has defined.
 """
 
 from __future__ import annotations

@@ -4,8 +4,8 @@ A problem's Python tests and the untrusted solution run in separate sandboxes, a
 through a `Client`. Values of known types, such as numbers and lists, are copied. Any other object
 stays in its process, and the message carries a reference to it, usually a number.
 
-Objects of the solution become handles, which are proxies (of the base class `Remote`) that forward
-operations to the solution. `proxy_state(handle, NUMBER)` reads a handle's number.
+Objects of the solution become handles, which are proxies (of the base class `Remote`)
+that forward operations to the solution.
 
 Objects of the tests are lent, which means that the solution gets a restricted proxy. It can call
 lent functions and advance lent iterators. If an object's class is defined by the tests, the

@@ -1,8 +1,7 @@
 """Reports the results of the tests for one solution. It runs in the tests' sandbox.
 
-The solution runs in a second sandbox, so that it cannot tamper with the tests. The tests import a
-proxy module, whose calls a `Client` forwards through pipes. The judge is the process outside both
-sandboxes that reads the report.
+The solution runs in a second sandbox, so that it cannot tamper with the tests. The
+tests import a proxy module, whose calls a `Client` forwards through pipes.
 
 The report goes to standard output, and whatever the tests print goes to standard error. Each line
 of the report is one of these JSON objects:

@@ -1,9 +1,9 @@
 """Runs `unittest` tests in the tests' sandbox, and detects failures in test runners that the test
 file starts itself.
 
-The model's solution runs in a second sandbox, and the tests call it through `tester.client`. The
-`Tester` reports each test's result to the judge, which is the process outside both sandboxes.
-`source` is always the text of the test file.
+The model's solution runs in a second sandbox, and the tests call it through
+`tester.client`. The `Tester` reports each test's result to the judge, which is the
+process outside both sandboxes.
 """
 
 from __future__ import annotations

@@ -1,8 +1,4 @@
-"""Decides whether a program's output is correct, by comparison or with the problem's checker.
-
-A checker is Python code with a function `check(stdin, stdout, expected)`, for problems that have
-several correct outputs. A ProblemFaultError means that the problem is broken, not the program.
-"""
+"""Decides whether a program's output is correct, by comparison or with the problem's checker."""
 
 import json
 import math

@@ -1,9 +1,4 @@
-"""Compiles a program in the sandbox. The `compile` judge does nothing else.
-
-An `answer` is the code that was extracted from a completion, with the language tag of its block. A
-`Toolchain` holds a language's commands to `compile`, `check` and `run`. It is built in, unless
-`from_file` says that a YAML file defines it. A result is `clean` if its command succeeded.
-"""
+"""Compiles a program in the sandbox. The `compile` judge does nothing else."""
 
 import re
 from collections.abc import Mapping

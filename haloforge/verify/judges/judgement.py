@@ -1,9 +1,4 @@
-"""The result that every judge returns, and functions that describe how a run ended.
-
-A judge tests a program in one particular way, such as by its standard output or with pytest. Here a
-run is one execution of a program in the sandbox. Its `RunResult` is `clean` if it exited with
-status 0 within all limits, and `killed` if the sandbox ended it for exceeding a limit.
-"""
+"""The result that every judge returns, and functions that describe how a run ended."""
 
 import math
 import re

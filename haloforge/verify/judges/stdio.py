@@ -111,7 +111,6 @@ def _passed(
 def judge_run(result: RunResult, right: bool) -> tuple[Outcome, str]:
     """Returns the outcome of one test and the reason for a failure. `right` says whether the output
     was correct."""
-    # `failure` describes a crash or an exceeded limit, and is None if there was neither.
     if right:
         return failure(result) or (Outcome.PASSED, "")
     return failure(result) or (Outcome.WRONG_ANSWER, f"printed {excerpt(result.stdout)}")

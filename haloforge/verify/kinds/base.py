@@ -1,9 +1,7 @@
 """The interface between the verifier and its judges.
 
-The verifier scores completions, and a judge is one way to test a program, such as by input and
-output or with pytest. The verifier gives a `Judge` a program and a `JudgeContext`, and gets back a
-`Trial`. It runs the trial only if the cache has no result for the same inputs. The result is a
-`Judgement`, from which the verifier makes the completion's verdict and reward.
+The verifier gives a `Judge` a program and a `JudgeContext`, and gets back a `Trial`. It
+runs the trial only if the cache has no result for the same inputs.
 """
 
 import json

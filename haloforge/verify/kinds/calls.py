@@ -1,7 +1,7 @@
 """The judge for functions whose tests are given as data: arguments and expected results.
 
-The problem's `signature` gives the function's name and types independently of any language. For
-each supported language, a harness generates the code that calls the model's function.
+For each supported language, a harness generates the code that calls the model's
+function.
 """
 
 from haloforge.languages.calls import HARNESSES, harness_for

@@ -1,7 +1,4 @@
-"""Wraps a custom verifier as a judge, which replaces the judge that a problem names.
-
-`place` holds the sandbox and the settings with which programs run.
-"""
+"""Wraps a custom verifier as a judge, which replaces the judge that a problem names."""
 
 from dataclasses import dataclass
 from functools import partial

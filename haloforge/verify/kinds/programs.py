@@ -1,13 +1,10 @@
 """The judges that run one source file with the toolchain of its language.
 
-Before sampling, `check` and `toolchain` make sure that a problem can be judged. For each
-completion, `trial` gets the extracted code as `answer`, and returns a `Trial`. That holds a
-function that runs the tests, and the values on which its cached result depends.
+Before sampling, `check` and `toolchain` make sure that a problem can be judged. For
+each completion, `trial` gets the extracted code as `answer`, and returns a `Trial`.
 
-A `Workplace` has the sandbox, the settings and an optional environment of libraries. The setting
-`verifier` names a toolchain, or is AUTO to choose by language. Class attributes such as
-`has_stdio_tests` tell other modules what kind of tests a judge has. In this file, "the solution" is
-the model's code, and not the problem's reference.
+Class attributes such as `has_stdio_tests` tell other modules what kind of tests a judge
+has. In this file, "the solution" is the model's code, and not the problem's reference.
 """
 
 import re
@@ -165,7 +162,6 @@ class ToolchainJudge(Judge):
                 f"{subject}: it has no tests, and {language} has no 'compile' command, so nothing "
                 "can be checked; add tests to the problem"
             )
-        # `language_fault` says why the problem's tests cannot judge code in this language.
         if fault := self.language_fault(problem, language):
             if self.has_call_tests:
                 raise InputError(f"{subject}: {fault}")

@@ -5,10 +5,10 @@ that it must not break (`pass_to_pass`). The problem's `setup_patch` gives the p
 that the model sees, for example by adding a bug. Its `test_patch` and `hidden_files` add the hidden
 tests. Tests and their configuration are "protected": a completion's changes to them are undone.
 
-The base class `Project` runs the tests and detects forged passes, by making each test report a
-secret `token` when it reaches its end. It provides `_tree` (the project's files by path), `_runner`
-(pytest, for example), `_arguments` (the runner's arguments) and `_place` (the sandbox, settings and
-libraries). `Changes` map each changed path to its new content, or to None for a deleted file.
+The base class `Project` runs the tests and detects forged passes, by making each test
+report a secret `token` when it reaches its end. It provides `_tree` (the project's
+files by path), `_runner` (pytest, for example), `_arguments` (the runner's arguments)
+and `_place` (the sandbox, settings and libraries).
 """
 
 import json
@@ -177,7 +177,6 @@ class PatchedProject(Project):
         """Returns a workspace, which is a sandbox in which the model can run commands. It contains
         the project without its hidden tests. Commands get at least the memory, processes and
         permissions that the tests get."""
-        # `shell` has the files that the runner needs, and a command that prints its variables.
         shell = self._runner.shell(self._tree, self._place)
         test_limits = self._limits(size=0, tree={})
         limits = replace(

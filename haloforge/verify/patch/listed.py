@@ -1,8 +1,7 @@
 """Reduces a test run to the tests in a problem's `fail_to_pass` and `pass_to_pass` lists.
 
-As in SWE-bench, these are the tests that a fix must repair, and the tests that it must not break. A
-`Run` has the process's `result`, and its `tests` by a unique key, which is the test's name with a
-suffix if that name is repeated.
+As in SWE-bench, these are the tests that a fix must repair, and the tests that it must
+not break.
 """
 
 from collections import defaultdict

@@ -1,8 +1,5 @@
 """The files that a completion cannot change: tests, their configuration, and start-up hooks.
 Changing these could make the tests pass without fixing the bug.
-
-A completion here is a model's edit of a project. Hidden tests are test files that the model does
-not see. A problem's `solution_files` are the source files that its prompt shows.
 """
 
 import re

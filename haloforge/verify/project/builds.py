@@ -150,7 +150,6 @@ def build_cache(
             _delete_old_per_problem_caches(folder.parent)
 
     try:
-        # `snapshot` returns the stored folder for this key, and calls `write` if there is none yet.
         folder = snapshot(BUILDS, key, write)
     except _NothingBuiltError:
         return None

@@ -2,10 +2,6 @@
 
 A solution could forge the test report. Each test is therefore instrumented ("marked") to print a
 secret token when it reaches its end.
-
-A `tree` maps the paths of a project's files to their contents. `place` holds the sandbox and the
-environment, which is a prepared set of libraries. A `Launch` is a command with the files it needs.
-A suite is a group of tests that can be run alone, which for Cargo is one test program.
 """
 
 import itertools
@@ -226,7 +222,6 @@ def _offline_setup(tree: Tree, place: Workplace) -> Launch:
     flags = [*LINKER.split(), "-Cstrip=symbols"]
     cargo_config: dict[str, object] = {"net": {"offline": True}}
     lock = _file_bytes(tree, LOCK)
-    # `require_crates` raises an error if the project needs a crate that the given lock file lacks.
     if environment and environment.has(CRATES):
         # The environment has the vendored sources of its crates.
         folder = environment.folder / CRATES

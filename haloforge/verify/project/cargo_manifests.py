@@ -1,9 +1,7 @@
 """Reads and writes Cargo.toml manifests, and checks that their dependencies are available.
 
-Tests run without a network, so a Rust project's external crates must come from its environment,
-a stored folder of libraries. A `Tree` maps the project's paths to their contents.
-ProblemFaultError blames the problem instead of the model's completion. `unrunnable` builds the
-error's message, in which "they" are the problem's tests.
+Tests run without a network, so a Rust project's external crates must come from its
+environment, a stored folder of libraries.
 """
 
 import json

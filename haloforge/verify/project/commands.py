@@ -1,8 +1,6 @@
 """Finds the test runner that a problem's `test_command` starts.
 
-Some problems are whole projects, which are judged by running their tests. The command is a list of
-words, such as `["pytest", "-x"]`. Each `Runner` knows how to start one test framework and how to
-read its report.
+Each `Runner` knows how to start one test framework and how to read its report.
 """
 
 import json

@@ -4,10 +4,8 @@ A solution could exit early and fake a pass. The `main` of each test program is 
 so that it reports a secret token only if it returns 0. It appends the token to the file that has
 CTest's progress, in which the line before it names the running test.
 
-A CTest test runs one program, which may contain many cases of a framework such as GoogleTest. Each
-case is reported as a result, and its CTest test is called its suite. `tree` maps the project's
-paths to their contents, `arguments` are the words after `ctest` in the problem's test command, and
-`place` provides the sandbox and the tools.
+A CTest test runs one program, which may contain many cases of a framework such as
+GoogleTest. Each case is reported as a result, and its CTest test is called its suite.
 """
 
 import re

@@ -2,10 +2,6 @@
 
 A solution could forge the test report. Each test is therefore instrumented ("marked") to log a
 secret token when it reaches its end.
-
-A `tree` maps the paths of a project's files to their contents. `place` holds the sandbox and the
-environment, which is a prepared set of libraries. A `Launch` is a command with the files it needs.
-A suite is a group of tests that can be run alone, which in Go is a package.
 """
 
 import re

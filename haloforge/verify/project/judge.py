@@ -5,10 +5,6 @@ detect this, the tests are instrumented ("marked") to report a random token when
 end, and a pass counts only if the token appears. With some runners, the tests report the token in
 their only run. With the others, a passing completion is run a second time, with tests that fail
 with the token as their message. `docs/projects.md` lists the forgeries that remain possible.
-
-A runner is a test tool, such as pytest or `cargo test`. A `Tree` maps a project's paths to their
-contents. The baseline is the set of tests that the reference passes. ProblemFaultError blames the
-problem instead of the completion.
 """
 
 import math
@@ -354,7 +350,6 @@ class Project:
     ) -> Run:
         """Runs the test command on `tree` in a sandbox, and reads the report. Tests with the same
         name get a suffix such as ` (2)`."""
-        # `launch` has the command, the project's final `tree`, and the runner's own extra `files`.
         launch = self._runner.launch(self._arguments, tree, solution_files, self._place, token)
         outputs = self._cached_outputs(launch.tree)
         # The sandbox unpacks the entry READ_ONLY_TREE as read-only files.
@@ -391,7 +386,6 @@ class Project:
         problem = self._problem
         place = self._place
         tree = self._trusted_tree()
-        # `warming` says how to fill the cache.
         warming = self._runner.warming(self._arguments, tree, problem.solution_files, place)
         variables, _ = split_variables(problem.test_command)
         return build_cache(warming, place, self.version, variables) if warming else None

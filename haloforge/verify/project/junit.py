@@ -4,9 +4,6 @@ launcher, without Maven or Gradle.
 A solution could forge JUnit's report. A pass is therefore confirmed by a second run, in which
 `marked` makes each test throw a secret token at its end. Only a test that really reached its end
 can then show the token.
-
-A `tree` maps a project's paths to their contents. A `place` holds the sandbox and the environment,
-which is a folder of installed libraries.
 """
 
 import re

@@ -13,9 +13,6 @@ Each class implements `Runner`, whose methods have these purposes:
 - `only` returns the arguments that run only some suites, which here are test files.
 - `unskipped` turns on the tests that a file marks as skipped.
 - `shell` returns what a sandbox needs in which the model runs its own commands on the project.
-
-A `Tree` maps each path to a file's bytes, or to a string that is the target of a symbolic link.
-`place.environment` is the folder of installed libraries.
 """
 
 import json

@@ -1,7 +1,7 @@
 """Finds the members of a JavaScript workspace, which is a project that has several packages.
 
-npm and Yarn list the members' folders under `workspaces` in the root's package.json, and pnpm lists
-them in pnpm-workspace.yaml. A member is named by its folder, relative to the root.
+npm and Yarn list the members' folders under `workspaces` in the root's package.json,
+and pnpm lists them in pnpm-workspace.yaml.
 """
 
 import json

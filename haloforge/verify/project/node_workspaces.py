@@ -1,8 +1,8 @@
 """The test runner for a JavaScript workspace whose members have their own test scripts.
 
-`npm test --workspaces` stands for all members, and `npm test --workspace=FOLDER` for one. npm
-itself is not started, so these commands also serve the workspaces of pnpm and Yarn. Each member's
-runner is started in the member's folder, one after the other. A suite is a member.
+`npm test --workspaces` stands for all members, and `npm test --workspace=FOLDER` for
+one. npm itself is not started, so these commands also serve the workspaces of pnpm and
+Yarn. Each member's runner is started in the member's folder, one after the other.
 """
 
 import os

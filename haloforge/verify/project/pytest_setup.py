@@ -1,12 +1,7 @@
 """Sets up pytest in a sandbox as if it ran in the project's virtual environment.
 
-It has the plugins, options and import paths with which a project's tests judge a model's code. The
-module is sent to the sandbox as text, and must run on Python 3.6, because old projects need that.
-
-`request` is a JSON object from the process outside the sandbox. In it, `roots` are the project's
-folders that contain packages, `libraries` is the folder of its installed dependencies, and
-`variables` are environment variables. `provides_pytest` lists the packages of pytest and its
-dependencies that the project itself contains.
+The module is sent to the sandbox as text, and must run on Python 3.6, because old
+projects need that.
 """
 
 import json

@@ -1,13 +1,10 @@
 """The test runners for Python: pytest, and programs that use unittest's text runner.
 
-This module only builds their commands and files. `pytest_main.py` and `unittest_main.py` are the
-programs that run in the sandbox. An environment without pytest gets the "bundle", a zip archive
-with haloforge's copy of pytest.
+This module only builds their commands and files. An environment without pytest gets the
+"bundle", a zip archive with haloforge's copy of pytest.
 
-A `tree` maps a project's paths to their contents, and `solution_files` are the paths that the model
-writes. A `place` holds the sandbox, the settings and the environment (the installed libraries). The
-`token` is a secret that a test reports when it reaches its end, so that a solution cannot forge a
-pass.
+The `token` is a secret that a test reports when it reaches its end, so that a solution
+cannot forge a pass.
 """
 
 import ast
@@ -156,7 +153,6 @@ class Pytest(PythonRunner):
         )
         if not (path.endswith(".py") and "--doctest-modules" in options):
             return text
-        # `Parser` calls the function in a Python that is new enough for the project's syntax.
         return Parser(place)(with_doctests_of, file_text(original, path), text)
 
 

@@ -4,9 +4,6 @@ test.
 The token that this module mentions is a random secret which a test reports when it reaches its end.
 It proves that a pass is not forged (see `judge.py`). Some runners report it in the normal run.
 Others need a second run, in which each test fails with the token as its message.
-
-A `tree` maps a project's file paths to their contents, and `solution_files` are the paths that the
-model writes. A `place` holds the sandbox, the settings and the libraries with which tests run.
 """
 
 import json

@@ -1,7 +1,7 @@
 """Counts a project's type errors with the TypeScript compiler of its environment.
 
-Most test runners strip TypeScript's types without checking them, so this is a separate step. The
-environment's folder `NODE` holds the compiler.
+Most test runners strip TypeScript's types without checking them, so this is a separate
+step.
 """
 
 from pathlib import Path

@@ -6,9 +6,9 @@ methods still work.
 
 This module is sent to the sandbox as text and must run on Python 3.6 (see `python_scripts.py`).
 
-The model's solution runs in the same process as the tests, and could tamper with them. The judge,
-outside the sandbox, therefore passes the token in a request file that is deleted before the
-solution loads. `send(name, status, message)` prints one line of the report.
+The model's solution runs in the same process as the tests, and could tamper with them.
+The judge, outside the sandbox, therefore passes the token in a request file that is
+deleted before the solution loads.
 """
 
 import functools
@@ -204,5 +204,4 @@ def main() -> int:
     comparisons.report(send)
     if isinstance(status, str):
         print(status, file=sys.stderr)
-    # `exit_status` exits at once if a test has left threads or child processes running.
     return exit_status(1 if status else 0)

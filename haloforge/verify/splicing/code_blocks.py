@@ -1,14 +1,12 @@
 """Decides whether a code block is a whole Python file, a part of the file or only an example, and
 computes the file's new text.
 
-A model that is asked to edit a file often answers with a plain code block. A whole file replaces
-the old text, a part is merged into it definition by definition, and an example changes nothing.
-Models do not say which they mean, so the rules here are heuristics.
+A whole file replaces the old text, a part is merged into it definition by definition,
+and an example changes nothing. Models do not say which they mean, so the rules here are
+heuristics.
 
-Throughout, `text` is the file and `old` its top-level statements, while `code` is the block and
-`new` its statements. `function` is the function that the problem asks for, if any. The names
-that a statement binds are those that it defines, and its free names are those that it uses
-without defining them. NoFunctionError means that the block cannot be applied.
+Throughout, `text` is the file and `old` its top-level statements, while `code` is the
+block and `new` its statements.
 """
 
 import ast

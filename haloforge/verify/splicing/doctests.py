@@ -10,7 +10,6 @@ _BOM = "\ufeff"
 def with_doctests_of(original: str, text: str) -> str:
     """Returns the edited file `text` with the original version of each docstring that had doctests.
     Otherwise a completion could pass by changing or deleting them."""
-    # `docstrings` yields the name of each documented definition, and its docstring's syntax node.
     old_docstrings = dict(docstrings(_parse(original)))
     # Work on bytes, because the column offsets in a syntax tree count UTF-8 bytes.
     lines = text.removeprefix(_BOM).encode(errors="surrogateescape").splitlines(keepends=True)

@@ -1,10 +1,9 @@
 """Decides whether a completion's code is a whole file or class, or only some of its definitions.
 
-A model that is asked to change a file may answer in either way. Throughout this module, `new` is
-the model's code and `old` is the existing code. A `Definition` is the AST node of a function.
+Throughout this module, `new` is the model's code and `old` is the existing code.
 
-Partial code contains only the definitions that change. Code that also repeats unchanged definitions
-is meant to be complete, so anything that it leaves out is removed.
+Code that also repeats unchanged definitions is meant to be complete, so anything that
+it leaves out is removed.
 """
 
 import ast

@@ -1,8 +1,4 @@
-"""Finds the code for one function among the code blocks of a completion.
-
-`answer_text` is the completion without its reasoning. A stub is a function whose body is only a
-placeholder, as in the prompt. `UNPARSED` holds the errors that Python's parser may raise.
-"""
+"""Finds the code for one function among the code blocks of a completion."""
 
 import re
 from contextlib import suppress

@@ -1,14 +1,8 @@
 """Merges the statements of a model's code into a Python file, and leaves all other lines unchanged.
 
-Each new statement replaces its counterpart, the file's statement that defines the same thing, or
-else is added. Throughout, `new` is a statement of the model's code, and `old` is one of the file.
-Create a `Merge`, call `merge`, and read the result with `text`. NoFunctionError means that the code
-cannot be placed.
-
-A `PythonSource` holds lines of code with their parsed statements. Its `margin` returns a
-statement's indentation, and `moved` returns its lines with another indentation. A `Definition` is a
-function, and a stub is a function whose body is only a placeholder, such as `pass` or `...`.
-`first_line` and `last_line` count from 1, and line indexes count from 0.
+Each new statement replaces its counterpart, the file's statement that defines the same
+thing, or else is added. Throughout, `new` is a statement of the model's code, and `old`
+is one of the file. Create a `Merge`, call `merge`, and read the result with `text`.
 """
 
 import ast

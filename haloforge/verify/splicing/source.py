@@ -1,8 +1,4 @@
-"""Holds Python code with its parsed statements, and re-indents a statement's lines.
-
-It is used to splice a completion's functions into an existing Python file, where they may need
-another indentation. A margin is the white space at the start of a line.
-"""
+"""Holds Python code with its parsed statements, and re-indents a statement's lines."""
 
 import ast
 import re

@@ -3,9 +3,6 @@
 The code is either the function's body or the whole function, alone or inside its class. Imports and
 helpers are added to the file if the function needs them. Everything else is dropped, such as usage
 examples and copies of code that the file already has.
-
-A helper is a top-level statement of the completion other than the function, such as an import or a
-constant. `Definition` is the AST node of a `def` or an `async def`.
 """
 
 import ast

@@ -2,10 +2,6 @@
 
 Queries are also tested on variations of the database, which are small copies with random rows.
 Random rows would rarely satisfy the query's conditions, so these values are put in on purpose.
-
-A `Profile` holds the database's tables and columns. Each `Column` has a sample of its `values`, and
-the same values as strings in `texts`. If the table is empty, the values are made up, and the column
-`is_invented`.
 """
 
 import re

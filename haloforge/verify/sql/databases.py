@@ -1,8 +1,7 @@
 """Opens and snapshots a problem's `database`, which is the path of a SQLite file, the path of a SQL
 script, or the text of a script.
 
-A snapshot is an immutable copy of a database in haloforge's cache, in a folder that is named by its
-digest. A run judges with snapshots, so later edits to the original files do not affect it.
+A run judges with snapshots, so later edits to the original files do not affect it.
 """
 
 import functools
@@ -136,7 +135,6 @@ def _cached_schema(database: str) -> str:
         address = ":memory:"
         script = database
     else:
-        # `local_snapshot` fetches the snapshot from another node if this one lacks it.
         address = address_of(local_snapshot(database) / FILE)
         script = ""
     try:

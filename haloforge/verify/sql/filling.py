@@ -4,13 +4,11 @@ Correct queries often rely on facts that the schema does not declare, for exampl
 unique or that each team has a player. The random rows therefore preserve such facts about the real
 rows, unless the `Freedom` level relaxes them.
 
-The result is a variation of the database. A query that gives the reference query's result on the
-real database only by chance is likely to give a different result on a variation.
+A query that gives the reference query's result on the real database only by chance is
+likely to give a different result on a variation.
 
-A `Profile` holds the schema, a sample of the real rows, and the foreign keys that are `declared` or
-`implied` by names and values. A `Link` is a foreign key, whose child `columns` refer to `parents`.
-A column `is_key` if the schema declares it unique, and `is_invented` if its table is empty, so that
-its values were made up. Its `texts` are its distinct values as strings.
+A column `is_key` if the schema declares it unique, and `is_invented` if its table is
+empty, so that its values were made up.
 """
 
 import re

@@ -1,11 +1,11 @@
 """Judges a SQL query. The query runs in a sandbox, and its rows are compared to the expected rows
 outside the sandbox.
 
-The expected rows come from the problem's reference query, or else from its `expected_rows`. A
-`Runner` executes queries in the sandbox. A `Rule` runs a query and says what is wrong with its
-result. `RULES` has the rules of the benchmarks Spider and BIRD, and `Reward` is the default rule,
-which also compares the queries on small random copies of the database. A database is a read-only
-copy of a file (a snapshot), or a SQL script that fills an in-memory database.
+The expected rows come from the problem's reference query, or else from its
+`expected_rows`. A `Runner` executes queries in the sandbox. A `Rule` runs a query and
+says what is wrong with its result. `RULES` has the rules of the benchmarks Spider and
+BIRD, and `Reward` is the default rule, which also compares the queries on small random
+copies of the database.
 """
 
 import functools

@@ -1,9 +1,5 @@
 """The rules that decide whether a query's result matches the expected result. There is one for
 training rewards, one each for Spider and BIRD, and one for problems without a reference query.
-
-A result is a `Table`: `columns` is its number of columns (0 if the query failed), and `reads` names
-the database tables that the query read. A `Ranking` says which rows a correct result may have at
-each position. ProblemFaultError means that the problem is faulty, not the judged query.
 """
 
 import functools

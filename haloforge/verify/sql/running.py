@@ -114,7 +114,6 @@ def tables_of(result: RunResult) -> list[Table]:
         if isinstance(line, list):
             rows.append(tuple(line))
             continue
-        # A `Table` has the number of columns, the rows, and the tables that the query read.
         if "error" in line:
             tables.append(Table(0, [], error=line["error"]))
         else:

@@ -1,10 +1,4 @@
-"""A prepared environment: libraries that programs may use, and how each toolchain finds them.
-
-An environment is a folder that `halo-forge env prepare` fills. It is stored as a snapshot, which is
-an immutable copy that other nodes can fetch. `Places` describes what a sandbox gets besides the
-system's files: its Python interpreter, the extra folders that it may read (`shown`), and
-environment variables.
-"""
+"""A prepared environment: libraries that programs may use, and how each toolchain finds them."""
 
 import functools
 import os

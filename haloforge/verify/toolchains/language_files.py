@@ -1,8 +1,8 @@
 """Reads the language files that `verify.languages` names.
 
-With `fence`, a language file defines a new language and the commands that build and run it. With
-`extends`, it adds compiler flags or a check, such as a linter, to a known language. A tag is the
-word after a Markdown code block's opening backticks.
+With `fence`, a language file defines a new language and the commands that build and run
+it. With `extends`, it adds compiler flags or a check, such as a linter, to a known
+language.
 """
 
 from pathlib import Path

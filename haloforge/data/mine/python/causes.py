@@ -1,8 +1,6 @@
 """Diagnoses why a project's tests fail in the sandbox, and tells the user what to do about it.
 
-`data mine` turns a project's tested functions into problems, and can use only tests that pass in
-the sandbox. A `Trace` records the status and the failure message of one test. The advice quotes the
-command-line options that would fix each cause.
+The advice quotes the command-line options that would fix each cause.
 """
 
 import functools

@@ -1,8 +1,7 @@
 """Works out the pytest command that runs a project's tests.
 
-`Files` maps each path in the project to its content. The project is not installed, so this module
-also supplies what an installation would: import paths and package metadata. `addopts` is pytest's
-setting for options that it adds to every command.
+The project is not installed, so this module also supplies what an installation would:
+import paths and package metadata.
 """
 
 import configparser

@@ -1,9 +1,8 @@
 """Extracts hints from a Python function, which are details that a model could not guess, and finds
 examples of the function's use.
 
-`data mine` turns a project's function into a problem by hiding its body. The tests may depend on
-details of that body, such as the text of an error message, so the prompt may have to state them.
-A test is named by its pytest id, such as `tests/test_a.py::Class::test_name`.
+The tests may depend on details of that body, such as the text of an error message, so
+the prompt may have to state them.
 """
 
 import ast

@@ -1,8 +1,5 @@
 """Generates mutations of a Python function's body. Each mutated body should look as if the
 function's author had written it.
-
-A mutation is a small change that is meant to introduce a bug, from which `data mine` builds a
-problem. `Mutation(kind, start, end, new)` replaces the characters `body[start:end]` with `new`.
 """
 
 import ast

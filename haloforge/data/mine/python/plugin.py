@@ -1,7 +1,5 @@
 """A pytest plugin that reports which functions and branches each test runs.
 
-`data mine` uses the report to choose the tests for each function that it turns into a problem.
-
 It runs in the sandbox, so it can import only the standard library and pytest. In each test, only
 the first few thousand steps of a function are traced line by line, which keeps long loops cheap.
 

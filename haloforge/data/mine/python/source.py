@@ -1,9 +1,4 @@
-"""Finds the functions of a Python project that can become problems for a model to solve.
-
-Such a function is a `Candidate`. Its `context` lists the pieces of surrounding code that a
-prompt may show, and its `hints` are details of its body that a model could not guess, such as
-messages.
-"""
+"""Finds the functions of a Python project that can become problems for a model to solve."""
 
 import ast
 import re

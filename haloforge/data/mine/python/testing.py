@@ -1,8 +1,7 @@
 """Finds and traces a project's tests with pytest, which also runs unittest's tests.
 
-Mining turns a project's functions into problems, so it must know which tests call which functions.
-A `Trace` has a test's name, status and message, and what the test called. The calls are recorded in
-the sandbox by the pytest plugin in `plugin.py`.
+Mining turns a project's functions into problems, so it must know which tests call which
+functions. The calls are recorded in the sandbox by the pytest plugin in `plugin.py`.
 
 Tested code runs in pytest's process, so it could forge pytest's report. A pass therefore counts
 only if the test reports a secret random token when it reaches its end.

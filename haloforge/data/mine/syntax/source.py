@@ -1,8 +1,5 @@
 """Finds the functions, tests and possible bugs in a source file.
 
-`halo-forge data mine` uses them to make problems: it puts a small bug (a mutation) into a function,
-and asks a model to fix it.
-
 Each language has a `.scm` file of tree-sitter queries in this folder. The queries capture:
 - `function`, with its `name` and `body`. A method may also have an `owner`, which is its type.
 - `container`, such as a class, with its `name` and `body`.

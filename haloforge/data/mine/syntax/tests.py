@@ -1,8 +1,7 @@
 """Finds the source code of a test by the name that its runner reports.
 
-A runner's name for a test may include its file, module or suite. So a test is found by its title,
-as the source code gives it, appearing within that name. The files are parsed with tree-sitter, and
-`GRAMMARS` holds the file name endings for which that is possible.
+A runner's name for a test may include its file, module or suite. So a test is found by
+its title, as the source code gives it, appearing within that name.
 """
 
 import functools
