@@ -1,4 +1,4 @@
-"""Plans which rows are trained at each optimizer step, on which worker, and at what learning rate."""
+"""Plans which rows are trained at each step, on which worker, and at what learning rate."""
 
 import heapq
 import math
