@@ -99,7 +99,7 @@ def test_a_missing_compiler_is_named_with_what_installs_it(tmp_path, monkeypatch
     (tmp_path / "good.jsonl").write_text(json.dumps({**GOOD, "language": "cpp"}) + "\n")
     monkeypatch.setattr("haloforge.sandbox.places._find", lambda *_: None)  # no compiler at all
     settings = load_settings(None, {"raft.prompts": str(tmp_path / "good.jsonl")})
-    with pytest.raises(ResourceError, match=r"cpp needs g\+\+: apt-get install g\+\+"):
+    with pytest.raises(ResourceError, match=r"cpp needs g\+\+; apt-get install g\+\+"):
         check_raft(settings)
 
 

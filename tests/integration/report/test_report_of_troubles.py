@@ -137,7 +137,7 @@ def test_its_log_and_its_activity_tell_of_them(run):
     lost = [line for line in lines if "sample_id" in line]
     assert lost and all(line["level"] == "warning" and line["cycle"] == 1 for line in lost)
     assert {judged[line["sample_id"]]["outcome"] for line in lost} == {"infra_error"}
-    assert "go needs go: apt-get install" in lost[0]["message"]
+    assert "go needs go; apt-get install" in lost[0]["message"]
     assert any("lost engine-0 on node" in line["message"] for line in lines)
 
     activity = (run / "logs" / "activity.jsonl").read_text().splitlines()

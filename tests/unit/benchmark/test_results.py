@@ -212,7 +212,7 @@ def test_models_of_one_name_have_folders_of_their_own():
 
 
 def test_the_command_measures_several_models_and_compares_them(tmp_path, sampling, monkeypatch):
-    def policy(name):
+    def policy(name, resumes):
         return Policy(name, POLICY.base, None, name)
 
     session = sampling.session

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 from haloforge.data.validate import references
-from haloforge.data.validate.references import _fault, _first, _samples, variant_in
+from haloforge.data.validate.references import _fault, _samples, variant_in
 from haloforge.data.validate.report import _where
 from haloforge.data.validate.results import Results
 from haloforge.data.validate.rows import Kind, check_row
@@ -81,17 +81,8 @@ def test_a_refused_reference_travels_without_code(tmp_path):
     ],
 )
 def test_a_fault_of_the_tests_is_the_row_s_and_one_of_ours_is_not(outcome, diagnostics, expected):
-    verdict = {"outcome": outcome, "diagnostics": diagnostics}
+    verdict = {"outcome": outcome, "diagnostics": diagnostics, "cause": None}
     assert _fault({"completion": None}, verdict) == expected
-
-
-def test_a_pass_takes_the_first_rows_that_are_left():
-    counts = np.array([2, 0, 3, 1, 9, 1])
-    assert np.flatnonzero(_first(counts > 0, counts, 4)).tolist() == [0]
-    left = np.array([False, False, True, True, True, True])
-    assert np.flatnonzero(_first(left, counts, 4)).tolist() == [2, 3]
-    left[[2, 3]] = False
-    assert np.flatnonzero(_first(left, counts, 4)).tolist() == [4]
 
 
 @pytest.mark.parametrize(

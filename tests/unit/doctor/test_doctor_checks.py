@@ -211,7 +211,7 @@ def test_no_sandbox_and_one_that_is_none(monkeypatch):
     assert found.status is Status.FAULT and "your user's rights" in found.found
 
     def refuse(_):
-        raise ResourceError(f"no sandbox works here (bubblewrap: no): {INSTALL}, and more")
+        raise ResourceError("no sandbox works here (bubblewrap: no)", advice=f"{INSTALL}, and more")
 
     monkeypatch.setattr(Sandbox, "probe", refuse)
     found = judging.check_sandbox(VerifySettings())

@@ -38,7 +38,7 @@ def searched(tmp_path, monkeypatch):
 
 def test_a_missing_compiler_and_how_to_install_it(searched):
     found = judging.check_toolchain("gcc", needed=True)
-    assert found.status is Status.FAULT and found.found == "no g++ for cpp; no gcc for c"
+    assert found.status is Status.FAULT and found.found == "cpp needs g++; c needs gcc"
     assert found.advice == "sudo apt-get install -y g++ gcc"
     assert judging.check_toolchain("rust", needed=False).status is Status.WARNING
     (searched[0] / "apt-get").unlink()

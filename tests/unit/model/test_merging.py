@@ -124,6 +124,7 @@ def starts(adapters, monkeypatch):
         monkeypatch.setattr(EnginePool, "stop", lambda _: None)
         monkeypatch.setattr(session.room.nodes, "fleet", lambda: Fleet(1, 1, 1))
         monkeypatch.setattr("haloforge.runtime.workers.engines.alive_nodes", list)
+        monkeypatch.setattr("haloforge.runtime.workers.engines.placement_line", lambda *_: "")
         monkeypatch.setattr(session.room, "gpu_memory_gb", lambda: 80)
         monkeypatch.setattr(session.room.nodes, "trainers_persist", lambda *_: False)
         for name in names:

@@ -134,7 +134,7 @@ def test_a_run_that_began_with_the_last_cycle_resumes_with_it(make_run, tmp_path
 
 def test_a_benchmark_measures_the_starting_model_once(make_run, monkeypatch):
     make_run()
-    monkeypatch.setattr(served, "policy_to_measure", lambda _, name: resolve_policy(name))
+    monkeypatch.setattr(served, "policy_to_measure", lambda _, name, resumes: resolve_policy(name))
     names = ["models/raft", "models/sft", "models/raft/cycle_2_final"]
     policies = served.policies_to_measure(FakeSession(), names)
     assert [policy.name for policy in policies] == ["models/sft/final_model", names[2]]

@@ -80,6 +80,7 @@ def opened(tmp_path, monkeypatch):
     start = MagicMock(return_value=pool)
     monkeypatch.setattr(engines.EnginePool, "start", start)
     monkeypatch.setattr(engines, "alive_nodes", list)
+    monkeypatch.setattr(engines, "placement_line", lambda *_: "")
     opened = session.Session(settings)
     opened.engines._tokenizer = lambda base: tiny_tokenizer()
     opened.trainers.pool = TrainerPool(offloads=True)

@@ -40,14 +40,14 @@ def test_a_collapse(tmp_path):
 
 def test_failures_of_ours_and_a_missing_compiler_are_said_before_all_else(tmp_path):
     run = write_raft(tmp_path, samples=200, steps=4)
-    missing = {"diagnostics": "cpp needs g++: apt-get install g++\nmore"}
+    missing = {"diagnostics": "cpp needs g++; apt-get install g++\nmore", "cause": "missing_tool"}
     write_samples(run / "cycle_1", 200, {"infra_error": 1}, texts=missing)
     box = {"diagnostics": "\x1b[1mthe box failed"}
     write_samples(run / "cycle_2", 200, {"infra_error": 1, "passed": 9}, texts=box)
     written = write_page(run)
     found = {warning.kind: warning.text for warning in written.warnings}
     assert {*found} == {"missing", "lost", "few-steps"}
-    assert "cpp needs g++: apt-get install g++ (200 samples lost)" in found["missing"]
+    assert "cpp needs g++; apt-get install g++ (200 samples lost)" in found["missing"]
     assert "in cycle 1 and cycle 2; the most frequent (200): cpp needs g++" in found["lost"]
     page = written.path.read_text(encoding="utf-8")
     for kind in found:

@@ -46,7 +46,10 @@ def began(monkeypatch):
 
     def session_of(settings):
         session = MagicMock(
-            settings=settings, policy=lambda _: policy("start"), engine_starts=1, seconds_starting=1
+            settings=settings,
+            policy=lambda *_: policy("start"),
+            engine_starts=1,
+            seconds_starting=1,
         )
         session.report.running.return_value = nullcontext()
         return nullcontext(session)

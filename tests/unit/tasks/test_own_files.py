@@ -160,10 +160,12 @@ def test_a_benchmark_leaves_out_what_an_earlier_stage_trained_on(file, tmp_path,
         record_questions(folder, [question_digest([{"role": "user", "content": question}])], parent)
     problems = read_problems(file(LANGUAGES[1], {"prompt": "New."}))
     measured = SimpleNamespace(problems=problems, suite=None)
-    policy = SimpleNamespace(folder=raft)
-    assert _left_out_as_trained(FakeSession(), policy, measured, "b") == [problems[0].problem_id]
+    policy, session = SimpleNamespace(folder=raft), FakeSession()
+    assert _left_out_as_trained(session.settings, session.report, policy, measured, "b") == [
+        problems[0].problem_id
+    ]
     measured.problems = problems[:1]
-    assert not _left_out_as_trained(FakeSession(), policy, measured, "b")
+    assert not _left_out_as_trained(session.settings, session.report, policy, measured, "b")
     assert "its score on its training set" in capsys.readouterr().err
 
 

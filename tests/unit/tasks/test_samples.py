@@ -36,8 +36,6 @@ def test_a_row_may_hold_its_problem(tmp_path):
     assert problem.tests[0].stdout == "3\n"
     assert problem.limits.wall_s == 1.5
     assert problem.problem_id == sample["problem_id"]
-    [last] = read_samples(jsonl(tmp_path, INLINE, {**INLINE, "language": "c"}), None, [1])
-    assert last["index"] == 1, "the first needs no look"
     [same, other] = read_samples(jsonl(tmp_path, INLINE, {**INLINE, "language": "c"}), None)
     assert same["problem_id"] == sample["problem_id"] != other["problem_id"]
 

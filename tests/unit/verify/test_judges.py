@@ -230,7 +230,7 @@ def test_unknown_verifier_names_the_nearest():
 def test_missing_compiler_names_what_to_install(monkeypatch):
     monkeypatch.setattr(places, "SYSTEM_PATH", "/nonexistent")
     monkeypatch.setenv("PATH", "/nonexistent")
-    with pytest.raises(ResourceError, match=r"g\+\+: apt-get install g\+\+"):
+    with pytest.raises(ResourceError, match=r"g\+\+; apt-get install g\+\+"):
         require(select("gcc", "cpp", None))
 
 
