@@ -22,6 +22,7 @@ from haloforge.tasks.bundled import STARTER, bundled_rows
 from haloforge.tasks.forms.native import problem_in
 from haloforge.tasks.language_request import (
     DEFAULT_LANGUAGE,
+    LANGUAGE_REQUEST_SUFFIX,
     with_answer_instructions,
     with_default_language,
     with_question,
@@ -184,7 +185,7 @@ def with_notes_as_stored(problems: list[Problem], run: Path) -> list[Problem]:
 
     def without_notes(problem: Problem) -> Problem:
         bare = without_signature_shown(with_question(problem, without_note))
-        return with_question(bare, str.rstrip)
+        return with_question(bare, lambda text: LANGUAGE_REQUEST_SUFFIX.sub("", text).rstrip())
 
     def restored(problem: Problem) -> Problem:
         stored = prompts.get(problem.problem_id)
