@@ -94,7 +94,7 @@ class Session:
             # would call Ray again, and Ray would then join any other cluster that it finds.
             traceback.clear_frames(trace)
         try:
-            self.engines.release()
+            self._release_workers()
         except BaseException as fault:
             error = error or fault
             raise
