@@ -5,12 +5,23 @@ out, and `replaced` substitutes a pattern outside them.
 """
 
 import re
+import shlex
+from dataclasses import replace
 from functools import partial
 
 from haloforge.errors import UnrunnableTestsError
 from haloforge.languages import go_imports
 from haloforge.languages.go_imports import Import
-from haloforge.languages.language import LITERALS, Compiler, Language, build_and_print, lexer
+from haloforge.languages.language import (
+    LITERALS,
+    UNDECIDED,
+    Compiler,
+    Find,
+    Language,
+    Shortcut,
+    build_and_print,
+    lexer,
+)
 
 # Go builds without modules or downloaded toolchains, and keeps its cache in the current folder. The
 # last two variables keep it from starting a thread for each core, and its telemetry process.
@@ -112,6 +123,35 @@ def _imports_of_tests(code: str, tests: str) -> tuple[list[Import], str]:
     return imports, go_imports.uses_of(imports)
 
 
+# `go build` interprets directives, checks imports, and gives some packages their older behaviour.
+_NEEDS_GO_BUILD = re.compile(r"//go:|\+build|\bpanic\(\s*nil\b")
+_PLAIN_PACKAGES = {*COMMON_PACKAGES, "cmp", "io", "maps", "slices", "sync", "crypto/md5"}
+
+
+def _is_plain(code: str) -> bool:
+    paths = {each.path for each in go_imports.imports_of(code)}
+    return paths <= _PLAIN_PACKAGES and not _NEEDS_GO_BUILD.search(code)
+
+
+def _with_shortcut(compiler: Compiler, find: Find) -> Compiler:
+    """Adds a build that calls the compiler and the linker directly, without debugging data."""
+    go = find("go")
+    tool = go and next(go.parent.parent.glob("pkg/tool/*/compile"), None)
+    if not tool:
+        return compiler
+    tools = shlex.quote(str(tool.parent))
+    # Since Go 1.20, the folder `imports` says where the compiled standard packages are. Collecting
+    # garbage would take a third of the time.
+    script = f"""export GOGC=1000 GOMAXPROCS=1 GO_TELEMETRY_CHILD=2
+[ -d imports ] && cat imports/* > importcfg && packages='-importcfg importcfg'
+{tools}/compile $packages -p main -complete -dwarf=false -pack -o main.a ./main.go || exit
+{tools}/link $packages -s -w -o program main.a || exit {UNDECIDED}"""
+    shortcut = Shortcut(
+        instead_of=compiler.compile, compile=build_and_print(script), suits=_is_plain
+    )
+    return replace(compiler, shortcut=shortcut)
+
+
 GO = Language(
     name="Go",
     fence="go",
@@ -137,6 +177,7 @@ GO = Language(
             executable="go",  # Since version 1.21, Go finds its folder through its own path.
             reserve_mb=16,  # Go's runtime gets these MiB on top of the program's memory limit.
             flags_after="go build",  # The user's compiler flags are inserted after this text.
+            installed=_with_shortcut,
         ),
     ),
     # This program is run to check that the toolchain works.

@@ -1,12 +1,14 @@
 """Defines how Java code is recognised in a completion, joined with its tests, compiled and run."""
 
 import re
+from pathlib import Path
 
 from haloforge.languages.language import (
     LITERALS,
     TRIPLE,
     Compiler,
     Language,
+    Shortcut,
     build_and_print,
     lexer,
     strings_and_comments,
@@ -42,6 +44,7 @@ entry=$(echo "${{entry:-./Main.class}}" | sed 's/^..//; s/.class$//; s|/|.|g')
 echo "${{CLASSPATH:+Class-Path: $CLASSPATH}}" > manifest
 jar {_TOOL_OPTIONS} --create --file program --manifest manifest --main-class "$entry" -C classes .
 """
+_SERVER = Path(__file__).with_name("CompileServer.java")
 # Matches the declaration of a class or a similar type, from its annotations to its opening brace.
 _CLASS = re.compile(
     r"(?:@\w+(?:\([^()]{0,200}\))?\s+){0,5}"  # Annotations, with any arguments.
@@ -217,6 +220,11 @@ JAVA = Language(
             package="default-jdk-headless",
             version=("java", "--version"),
             compile=build_and_print(_BUILD),
+            shortcut=Shortcut(
+                instead_of=build_and_print(_BUILD),
+                compile=("java", *JVM, "-Xmx512m", _SERVER.name, _PUBLIC_TYPE),
+                server=(_SERVER.name, _SERVER.read_text()),
+            ),
             run=(
                 *("java", *JVM, "-DONLINE_JUDGE=true"),
                 *("-XmxMEMORY_MBm", "-Xss64m", "-jar", "program"),

@@ -76,6 +76,26 @@ def build_and_print(command: str, program: str = "program") -> tuple[str, ...]:
     return ("/bin/sh", "-c", f"{{ {command}\n}} >&2 && cat {program}")
 
 
+UNDECIDED = 99
+"""The exit status with which a shortcut leaves a program to the usual build command."""
+
+
+@dataclass(frozen=True, kw_only=True, eq=False)
+class Shortcut:
+    """A faster way to build most programs, which accepts and rejects the same ones as the usual
+    command. Only the exit statuses 0, 1 and 2 decide whether a program compiles."""
+
+    instead_of: tuple[str, ...]
+    """The usual command. The shortcut is not taken if that has changed, as by a user's flag."""
+    compile: tuple[str, ...]
+    suits: Callable[[str], bool] = lambda code: True
+    is_optimised: bool = True
+    """If false, a program that is slow or crashes is built again by the usual command."""
+    server: tuple[str, str] | None = None
+    """The name and the text of a source file, if `compile` runs it as a compiler that stays alive.
+    `verify/compile_server.py` has the protocol."""
+
+
 @dataclass(frozen=True, kw_only=True, eq=False)
 class Compiler:
     """A compiler or interpreter of a language.
@@ -94,6 +114,7 @@ class Compiler:
     compile: tuple[str, ...]
     """The build command. It prints the built program on standard output, and diagnostics on
     standard error."""
+    shortcut: Shortcut | None = None
     run: tuple[str, ...] = ("./program",)
     """The command that runs a built program. It is empty if such programs cannot run on this
     platform."""

@@ -2,10 +2,21 @@
 solution is joined with its tests.
 """
 
+import platform
 import re
+import shlex
+from dataclasses import replace
 
 from haloforge.errors import UnrunnableTestsError
-from haloforge.languages.language import Compiler, Language, build_and_print, lexer
+from haloforge.languages.language import (
+    UNDECIDED,
+    Compiler,
+    Find,
+    Language,
+    Shortcut,
+    build_and_print,
+    lexer,
+)
 
 # Matches a raw string, such as `r#"text"#`.
 _RAW_STRING = r'\b[bc]?r(?P<mark>#*)".*?"(?P=mark)'
@@ -93,6 +104,40 @@ LINKER = "-C link-arg=-fuse-ld=bfd"
 """The option that selects the system's linker, because the one that rustup ships fails in a
 sandbox. That linker reads /proc/self/exe to learn where it is installed, but in the sandbox this
 link always points to rustc, so the linker would look for its files in the wrong folder."""
+_UNOPTIMISED = (
+    "--edition 2021 -C codegen-units=1 -C overflow-checks=off -C debug-assertions=off "
+    "-C embed-bitcode=no -C prefer-dynamic"
+)
+# Undefined behaviour, and what the linker is told, can depend on how a program is built.
+_NEEDS_USUAL_BUILD = re.compile(
+    r"\b(?:unsafe|extern|global_allocator|no_main|no_std|no_mangle|export_name|link_section"
+    r"|crate_type)\b"
+)
+
+
+def _with_shortcut(compiler: Compiler, find: Find) -> Compiler:
+    """Adds a build without optimisation, which links to the shared standard library."""
+    rustc = find("rustc")
+    pattern = f"lib/rustlib/{platform.machine()}-unknown-linux-gnu/lib/libstd-*.so"
+    library = rustc and next(rustc.parent.parent.glob(pattern), None)
+    if not library:
+        return compiler
+    # Through rustc, the same link takes twice as long.
+    link = ["cc", "main.o", str(library), f"-Wl,-rpath,{library.parent}", "-lm", "-s"]
+    link += ["-fno-use-linker-plugin", "-fuse-ld=gold" if find("ld.gold") else "-fuse-ld=bfd"]
+    script = (
+        f"rustc {_UNOPTIMISED} --emit=obj main.rs || exit\n"
+        f"{shlex.join(link)} -o program || exit {UNDECIDED}"
+    )
+    shortcut = Shortcut(
+        instead_of=compiler.compile,
+        compile=build_and_print(script),
+        suits=lambda code: not _NEEDS_USUAL_BUILD.search(code),
+        is_optimised=False,
+    )
+    return replace(compiler, shortcut=shortcut)
+
+
 RUST: Language = Language(
     name="Rust",
     fence="rust",
@@ -116,6 +161,7 @@ RUST: Language = Language(
             harness=("--test -C debug-assertions", "--test-threads=1"),
             # rustc names this crate if it is missing, or belongs to another version of rustc.
             maybe_broken=b"`std`",
+            installed=_with_shortcut,
         ),
     ),
     # This program is run to check that the toolchain works.

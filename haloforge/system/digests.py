@@ -24,5 +24,5 @@ def source_digest(*packages: str) -> str:
     code."""
     root = Path(__file__).parents[1]
     found = (file for package in packages for file in sorted((root / package).rglob("*")))
-    files = [file for file in found if file.suffix in (".py", ".c", ".yaml")]
+    files = [file for file in found if file.suffix in (".py", ".c", ".cpp", ".java", ".yaml")]
     return hashlib.sha256(b"\0".join(map(Path.read_bytes, files))).hexdigest()[:16]

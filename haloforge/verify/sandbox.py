@@ -1,12 +1,15 @@
 """Configures the sandbox for judging, with the compilers and the runner for function tests."""
 
 import threading
+from functools import cached_property
 from importlib import import_module
 from typing import Self
 
+from haloforge.languages.language import Shortcut
 from haloforge.sandbox.base import BaseSandbox
 from haloforge.schema import PERMISSIONS, Permission
 from haloforge.verify import toolchains
+from haloforge.verify.compile_server import CompileServer
 from haloforge.verify.settings import VerifySettings
 
 PROJECTS_AT_ONCE = 2
@@ -38,6 +41,16 @@ class Sandbox(BaseSandbox):
         """Returns the strongest sandbox tier that works on this machine, with the tools that the
         settings name. Raises the same errors as `BaseSandbox.strongest`."""
         return cls.strongest(settings.places(), settings.unsafe_no_sandbox)
+
+    @cached_property
+    def compile_servers(self) -> dict[Shortcut, CompileServer]:
+        """The compilers that stay running. Use them only while holding the lock `compiling`."""
+        return {}
+
+    def close(self) -> None:
+        super().close()
+        for server in self.compile_servers.values():
+            server.close()
 
     def programs(self) -> tuple[str, ...]:
         """Returns the compilers, interpreters and build tools that sandboxes may run."""

@@ -34,6 +34,7 @@ _CANNOT_START = re.compile(
 # exit early. This is the marker for the example program.
 _END_MARKER = "f00d"
 _passed_checks: set[str] = set()  # The cache keys of the checks that this process has passed.
+_working_shortcuts: dict[object, bool] = {}
 
 
 def require_working_toolchain(
@@ -69,7 +70,8 @@ def require_working_toolchain(
         commands = toolchain.compile, toolchain.run, toolchain.processes, toolchain.reserve_mb
         key = content_key(code, version, commands, sandbox.tier, repr(sandbox.places))
         if key not in _passed_checks and not (cache and cache.get(key)):
-            fault = " ".join(_example_failure(toolchain, code, expected, sandbox, settings).split())
+            usual = toolchains.without_shortcut(toolchain)
+            fault = " ".join(_example_failure(usual, code, expected, sandbox, settings).split())
             if fault:
                 remedy = "; set 'after_tests' in its language file to a statement that prints TOKEN"
                 advice = remedy if expected == _END_MARKER else ""
@@ -78,6 +80,21 @@ def require_working_toolchain(
                 # The cache stores only judgements, so a success is recorded as a passed one.
                 cache.put(key, Judgement(Outcome.PASSED))
         _passed_checks.add(key)
+
+
+def with_working_shortcut(
+    toolchain: Toolchain, sandbox: Sandbox, settings: VerifySettings
+) -> Toolchain:
+    """Returns the toolchain without its shortcut, unless that builds the example here."""
+    shortcut = toolchain.shortcut
+    if shortcut is None or shortcut.instead_of != toolchain.compile:
+        return toolchain
+    key = shortcut, sandbox.tier, sandbox.places
+    if key not in _working_shortcuts:
+        example = LANGUAGES[toolchain.language].prints_42
+        unchecked = replace(toolchain, check=())
+        _working_shortcuts[key] = not _example_failure(unchecked, example, "42", sandbox, settings)
+    return toolchain if _working_shortcuts[key] else toolchains.without_shortcut(toolchain)
 
 
 def _example_failure(

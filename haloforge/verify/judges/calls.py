@@ -15,7 +15,8 @@ from haloforge.languages.calls.wire import ARGUMENTS_FILE, decode_results, encod
 from haloforge.sandbox.process import RunResult
 from haloforge.schema import Outcome, Problem
 from haloforge.verify.extraction.extract import Extracted
-from haloforge.verify.judges.compilation import compile_answer, run_command
+from haloforge.verify.judges.build import Build
+from haloforge.verify.judges.compilation import run_command
 from haloforge.verify.judges.given_code import given_by, with_implicit_imports
 from haloforge.verify.judges.judgement import (
     FailedTest,
@@ -57,16 +58,15 @@ def judge_calls(
         code = with_implicit_imports(code)
     solution = harness.solution(code, signature, given_by(problem, toolchain.language))
     source = replace(answer, code=harness.program(solution))
-    built = compile_answer(source, toolchain, sandbox, settings, solution=answer.code)
-    if built.program is None:  # The code did not compile, so all tests count as failed.
-        return built.failed(len(calls))
-
     command, limits = run_command(toolchain, run_limits(settings, problem.limits))
     # For this judge, a test's `stdout` holds the expected result of its call.
     results_kb = _WIRE_BYTES_PER_CHARACTER * sum(len(test.stdout) for test in problem.tests) // 1024
     limits = replace(limits, output_kb=limits.output_kb + results_kb)
-    files = {toolchain.program: built.program, ARGUMENTS_FILE: encode_arguments(calls, signature)}
-    run = sandbox.run(command, files, b"", limits, toolchain.executable)
+    with Build(source, toolchain, sandbox, settings, solution=answer.code) as build:
+        if build.compilation.program is None:
+            return build.compilation.failed(len(calls))
+        run = build.run(command, limits, files={ARGUMENTS_FILE: encode_arguments(calls, signature)})
+    built = build.compilation
 
     results = decode_results(run.stdout, len(calls))
     tolerance = problem.float_tolerance or harness.tolerance_for(solution)

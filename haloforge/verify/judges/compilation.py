@@ -7,10 +7,12 @@ from dataclasses import dataclass, replace
 from haloforge.errors import InfraError
 from haloforge.languages import LANGUAGES
 from haloforge.languages.cpp import STANDARD, standard
+from haloforge.languages.language import Shortcut
 from haloforge.languages.rust import OPTIMISED
 from haloforge.sandbox.limits import MIB, BoxLimits
 from haloforge.sandbox.process import RunResult
 from haloforge.schema import Outcome
+from haloforge.verify.compile_server import CompileServer
 from haloforge.verify.extraction.extract import MULTIPL_E_TAG, Extracted
 from haloforge.verify.extraction.likeness import WHOLE_PROGRAM, program_likeness
 from haloforge.verify.judges.descriptors import PRELOADING, descriptor_library
@@ -52,6 +54,7 @@ class Compilation:
     wall_ms: float
     is_repeatable: bool
     """Whether compiling again would give the same result."""
+    is_optimised: bool = True
 
     def judgement(self) -> Judgement:
         """Returns a judgement that says whether the program compiled, and whether it had
@@ -97,12 +100,18 @@ def compile_answer(
     limits = compile_limits(settings)
     with sandbox.compiling:
         result = _NOT_COMPILED
+        is_optimised = True
         if command:
             cached = toolchain.compiled_imports(code) if toolchain.compiled_imports else NO_OUTPUTS
             with cached.beside(files) as all_files:
-                result = _run_compiler(
-                    command, all_files, toolchain, sandbox, cached.with_room(limits), function_alone
-                )
+                build = (all_files, toolchain, sandbox, cached.with_room(limits))
+                shortcut = toolchain.shortcut
+                fits = shortcut and shortcut.instead_of == tuple(command) and shortcut.suits(code)
+                if shortcut and fits and (decided := _take_shortcut(shortcut, source, *build)):
+                    result = decided
+                    is_optimised = shortcut.is_optimised
+                else:
+                    result = _run_compiler(command, *build, function_alone)
             if not result.clean and _sign_of_damage(result, toolchain):
                 _require_still_working(toolchain, code, sandbox, settings)
         # A check such as a linter gets the code as it was written, without the added header.
@@ -127,7 +136,29 @@ def compile_answer(
             program = _folder_as_program({**files}, toolchain, sandbox)
     model_code = answer.code if solution is None else solution
     warnings = toolchain.warned(result) or silences_warnings(model_code, toolchain.language)
-    return Compilation(program, warnings, diagnostics, result.wall_ms, is_repeatable_run(result))
+    is_repeatable = is_repeatable_run(result)
+    return Compilation(program, warnings, diagnostics, result.wall_ms, is_repeatable, is_optimised)
+
+
+def _take_shortcut(
+    shortcut: Shortcut,
+    source: bytes,
+    files: Mapping[str, bytes | int],
+    toolchain: Toolchain,
+    sandbox: Sandbox,
+    limits: BoxLimits,
+) -> RunResult | None:
+    """Returns the shortcut's result, or None if the usual command has to decide."""
+    if shortcut.server:
+        idle = CompileServer(shortcut, toolchain.executable)
+        result = sandbox.compile_servers.setdefault(shortcut, idle).compile(source, sandbox, limits)
+    else:
+        result = sandbox.run(shortcut.compile, files, b"", limits, toolchain.executable)
+    if result is None or result.clean:
+        return result
+    is_rejected = result.exit_code in (1, 2) and not result.memory_exceeded
+    is_sound = is_repeatable_run(result) and not _sign_of_damage(result, toolchain)
+    return result if is_rejected and is_sound else None
 
 
 def _run_compiler(

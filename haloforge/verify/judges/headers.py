@@ -48,6 +48,13 @@ LIBC = Path("/usr/include/features.h")
 # Precompiling has separate limits, because the limits in the settings are meant for generated code.
 MAKE_WALL_S = 120
 MAKE_MEMORY_MB = 2048
+_PLUGIN = Path(__file__).with_name("instantiate.cpp")
+_COMPILE_HEADER = f"g++ {FLAGS} -x c++-header -o all.gch all.hpp"
+# A compiler that cannot load the plugin ignores its pragma.
+_BUILD = (
+    f"{{ g++ -shared -fPIC -o plugin.so {_PLUGIN.name} && {_COMPILE_HEADER} -fplugin=./plugin.so"
+    f" || {_COMPILE_HEADER}; }} >&2 && cat all.gch"
+)
 
 
 def precompile(sandbox: Sandbox, settings: VerifySettings) -> None:
@@ -86,7 +93,7 @@ def mount_header_folder(sandbox: Sandbox) -> Path | None:
     # The folder's name changes whenever the compiler, the C library or the flags change.
     file_stats = [path.stat() for path in (compiler, LIBC) if path.exists()]
     versions = [(each.st_size, each.st_mtime_ns) for each in file_stats]
-    folder = top / digest(FLAGS, FORWARDING_HEADER, *versions)
+    folder = top / digest(_BUILD, FORWARDING_HEADER, *versions)
     folder.mkdir(exist_ok=True)
     folder.chmod(0o755)
     # Under root, sandboxes run as another user, who needs search permission on each parent folder.
@@ -138,9 +145,9 @@ def _precompile_header(sandbox: Sandbox, settings: VerifySettings, folder: Path,
         file_mb=PRECOMPILED_MB,
         output_kb=PRECOMPILED_MB * 1024,
     )
-    build = f"g++ {FLAGS} -x c++-header -o all.gch all.hpp >&2 && cat all.gch"
-    source = f"#include <{name}>\n".encode()
-    result = sandbox.run(("/bin/sh", "-c", build), {"all.hpp": source}, b"", limits)
+    source = f"#include <{name}>\n#pragma haloforge instantiate\n"
+    files = {"all.hpp": source.encode(), _PLUGIN.name: _PLUGIN.read_bytes()}
+    result = sandbox.run(("/bin/sh", "-c", _BUILD), files, b"", limits)
     if not result.clean:
         raise InfraError(
             f"could not precompile {name} (g++ {describe_ending(result)}); check that g++ can "

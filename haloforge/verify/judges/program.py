@@ -19,8 +19,9 @@ from haloforge.sandbox.process import RunResult
 from haloforge.schema import Outcome, Problem
 from haloforge.verify.extraction.extract import MULTIPL_E_TAG, Extracted
 from haloforge.verify.judges.assertions import failed_assertion
+from haloforge.verify.judges.build import Build
 from haloforge.verify.judges.canaries import canary_tests
-from haloforge.verify.judges.compilation import compile_answer, run_command
+from haloforge.verify.judges.compilation import run_command
 from haloforge.verify.judges.judgement import Judgement, failure, is_repeatable_run
 from haloforge.verify.judges.needs import missing_library
 from haloforge.verify.limits import run_limits
@@ -83,19 +84,18 @@ def _run_with_tests(
     )
     if needs_harness:
         toolchain = _with_test_harness(toolchain)
-    built = compile_answer(replace(answer, code=source), toolchain, sandbox, settings)
-    if built.program is None:
-        # The prelude is code that the problem puts before the solution, and may import libraries.
-        problem_code = f"{problem.prelude or ''}\n{tests}"
-        library = missing_library(built.diagnostics, problem_code)
-        if library and not _may_be_in_solution(library, problem):
-            return _missing_library_error(library)
-        return built.failed(tests_total=1)
     command, limits = run_command(toolchain, run_limits(settings, problem.limits))
     command[1:1] = toolchain.assertions  # Insert options such as Java's `-ea` after the first word.
-    files = {toolchain.program: built.program}
-    # The program gets an empty standard input, and its standard output is a file, not a pipe.
-    result = sandbox.run(command, files, b"", limits, toolchain.executable, into_file=True)
+    with Build(replace(answer, code=source), toolchain, sandbox, settings) as build:
+        if build.compilation.program is None:
+            # The prelude is code that the problem puts before the solution.
+            problem_code = f"{problem.prelude or ''}\n{tests}"
+            library = missing_library(build.compilation.diagnostics, problem_code)
+            if library and not _may_be_in_solution(library, problem):
+                return _missing_library_error(library)
+            return build.compilation.failed(tests_total=1)
+        result = build.run(command, limits, into_file=True)
+    built = build.compilation
     exit_outcome, exit_reason = failure(result) or (Outcome.PASSED, "")
     output = result.stdout + result.stderr
     reached_end = _printed_secret(secret, source, result.stdout, output)

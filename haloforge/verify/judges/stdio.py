@@ -4,15 +4,15 @@ The expected output never enters the program's sandbox. Outputs are compared out
 problem's checker in a separate sandbox. A correct output counts only if the exit status is 0.
 """
 
-import os
 from dataclasses import replace
 
 from haloforge.sandbox.limits import BoxLimits
-from haloforge.sandbox.process import RunResult, sealed_file
+from haloforge.sandbox.process import RunResult
 from haloforge.schema import Outcome, Problem, Test
 from haloforge.verify.extraction.extract import Extracted
+from haloforge.verify.judges.build import Build
 from haloforge.verify.judges.comparison import beginning, excerpt, outputs_match, run_checker
-from haloforge.verify.judges.compilation import compile_answer, run_command
+from haloforge.verify.judges.compilation import run_command
 from haloforge.verify.judges.judgement import (
     FailedTest,
     Judgement,
@@ -39,25 +39,20 @@ def judge_stdio(
     Testing stops early after a timeout or too much output. The judgement's `ran` is true if the
     program exited with status 0 on every test, and printed something whenever output was expected.
     """
-    built = compile_answer(answer, toolchain, sandbox, settings)
-    if built.program is None:
-        return built.failed(len(problem.tests))
     command, limits = run_command(toolchain, run_limits(settings, problem.limits))
     results: list[RunResult] = []
-    # The sandboxes of all tests share one read-only copy of the built program.
-    with os.fdopen(sealed_file(toolchain.program, built.program)) as program:
-        files = {toolchain.program: program.fileno()}
+    with Build(answer, toolchain, sandbox, settings) as build:
+        if build.compilation.program is None:
+            return build.compilation.failed(len(problem.tests))
         for test in problem.tests:
             # Test files that were saved on Windows have CRLF line ends.
             stdin = test.stdin.replace("\r\n", "\n").encode()
-            test_limits = _with_room_for_output(test, limits)
             # Standard output goes into a file instead of a pipe, as in programming contests.
-            result = sandbox.run(
-                command, files, stdin, test_limits, toolchain.executable, into_file=True
-            )
+            result = build.run(command, _with_room_for_output(test, limits), stdin, into_file=True)
             results.append(result)
             if result.timed_out or result.output_truncated:
                 break
+    built = build.compilation
     runs = list(zip(problem.tests, results, strict=False))  # Tests that did not run are left out.
     passed = _passed(problem, runs, sandbox, settings)
     failures: dict[Outcome, FailedTest] = {}

@@ -43,7 +43,7 @@ from haloforge.verify.kinds.base import JUDGED_BY, Judge, JudgeContext, Run, Tri
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.sql.judge import judge_sql
-from haloforge.verify.toolchain_check import require_working_toolchain
+from haloforge.verify.toolchain_check import require_working_toolchain, with_working_shortcut
 from haloforge.verify.toolchains import AUTO, Toolchain
 from haloforge.verify.workplaces import Workplace
 
@@ -82,6 +82,7 @@ class ToolchainJudge(Judge):
             toolchain = place.environment.toolchain(toolchain)
         version = toolchains.version(toolchain, place.sandbox.places)
         toolchain = with_standard_library(toolchain, place.sandbox, settings)
+        toolchain = with_working_shortcut(toolchain, place.sandbox, settings)
         uses_multipl_e_flags = answer.tag == MULTIPL_E_TAG
         build_inputs = [version, toolchain.compile, toolchain.run, uses_multipl_e_flags]
         return Trial(

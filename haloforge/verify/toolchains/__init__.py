@@ -148,6 +148,11 @@ def as_installed(row: Toolchain, places: Places = DEFAULT_PLACES) -> Toolchain:
     return replace(row, **fields)
 
 
+@functools.lru_cache(maxsize=64)
+def without_shortcut(row: Toolchain) -> Toolchain:
+    return replace(row, shortcut=None)
+
+
 def has_only_mono() -> bool:
     """Returns whether this machine compiles C# with Mono instead of .NET."""
     toolchain = select(AUTO, "csharp", None)

@@ -26,7 +26,11 @@ def warm(listing: str) -> Iterator[tuple[set[str], list[Path]]]:
     actions = defaultdict[str, list[Path]](list)
     for path in Path().rglob("*-a"):
         actions[f"{path.read_text().split()[2]}-d"].append(path)
-    for package in packages:
+    Path("imports").mkdir()
+    for number, package in enumerate(packages):
         if "Export" in package:
             compiled = Path(package["Export"]).relative_to(Path.cwd())
-            yield needed_by[package["ImportPath"]], [compiled, *actions[compiled.name]]
+            # This line is for a build that calls the compiler without `go build`.
+            location = Path("imports", str(number))
+            location.write_text(f"packagefile {package['ImportPath']}={compiled}\n")
+            yield needed_by[package["ImportPath"]], [compiled, location, *actions[compiled.name]]
