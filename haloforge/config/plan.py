@@ -38,8 +38,8 @@ class PlanSettings(Section):
     """Completion tokens per second that one trainer trains on. If null, the rate is found in the
     same way as `engine_tokens_per_s`."""
     programs_per_s: float | None = Field(None, gt=0)
-    """Programs per second that one CPU verifies. If null, the estimated hours do not include
-    verification."""
+    """Programs per second that one CPU verifies. If null, it is the rate of the run in
+    `--rates-from`, or else the usual rate for the problems' languages."""
     answer_tokens: float | None = Field(None, gt=0)
     """Mean number of tokens in a completion. If null, it is the mean of the run in `--rates-from`,
     or else `rollout.max_tokens` plus `rollout.thinking_tokens`."""

@@ -69,6 +69,8 @@ class Activity:
         self._engines: dict[str, _EngineTotals] = {}
         self._verifiers: dict[str, dict[int, Work]] = {}
         """The latest totals of each verifier, by actor and then by process."""
+        self.verifying_s = 0.0
+        """The seconds that all verifiers together have been busy."""
         self.begin()
 
     def begin(self) -> None:
@@ -108,6 +110,7 @@ class Activity:
             busy_s = max(last.busy_s, work.busy_s)
             cache_hits = max(last.cache_hits, work.cache_hits)
             self._current.verifying_s += busy_s - last.busy_s
+            self.verifying_s += busy_s - last.busy_s
             self._current.cached += cache_hits - last.cache_hits
             processes[work.process] = work._replace(busy_s=busy_s, cache_hits=cache_hits)
 

@@ -196,6 +196,11 @@ class Observer:
     def verifier_worked(self, work: Work) -> None:
         self._activity.verifier_worked(work)
 
+    @property
+    def verifying_s(self) -> float:
+        """The seconds that all verifiers together have been busy."""
+        return self._activity.verifying_s
+
     def verifiers(self, number: int) -> None:
         """Records the number of verifiers with which a stage begins."""
         self._activity.verifiers(number)

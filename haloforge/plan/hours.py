@@ -16,7 +16,7 @@ from pathlib import Path
 from statistics import NormalDist
 
 from haloforge.config import Settings
-from haloforge.plan.rates import Rates, measured_rates, rates_of_proof
+from haloforge.plan.rates import Rates, measured_rates, rates_of_proof, usual_verdict_rate
 from haloforge.rollout.budget import read_budget
 from haloforge.rollout.settings import sampling_of
 from haloforge.system.placement import Placement
@@ -86,7 +86,9 @@ def rates_of(settings: Settings, measured: Path | None) -> Rates:
     return Rates(
         engine=plan.engine_tokens_per_s or run_rates.get("engine"),
         trainer=plan.trainer_tokens_per_s or run_rates.get("trainer"),
-        programs=plan.programs_per_s,
+        programs=plan.programs_per_s
+        or run_rates.get("programs")
+        or usual_verdict_rate(training_problems(settings).problems),
         answer_tokens=plan.answer_tokens or run_rates.get("answer") or max_tokens,
         kept=run_rates.get("kept"),
         turns=settings.rollout.max_turns,

@@ -1,6 +1,7 @@
 """The speeds that a plan assumes, and how they are read from a run or from `make test-gpu`."""
 
 import json
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -10,11 +11,15 @@ import yaml
 from haloforge.config import Settings
 from haloforge.errors import InputError
 from haloforge.plan.nodes import placement_for
+from haloforge.schema import Problem
 from haloforge.store.layout import CONFIG, ENVIRONMENT, LOGS, STATISTICS
 from haloforge.store.run import read_record
 from haloforge.system.placement import Cluster
 
 _ASSUMED_CPUS = 1024  # This CPU count is assumed for a run that did not record its hardware.
+# These are rounded down from `python -m tests.perf.verdict_cost` on one core of an EPYC.
+_VERDICTS_PER_CPU_S = {"python": 100, "rust": 10, "cpp": 6, "go": 14, "java": 14}
+_RUN_S = 0.005  # Each further test of a program's output needs a sandbox of its own.
 
 
 @dataclass(frozen=True)
@@ -56,6 +61,18 @@ class Rates:
     """The measured speed of the GPU, from which unknown rates are computed, or None."""
 
 
+def usual_verdict_rate(problems: Sequence[Problem]) -> float | None:
+    """Returns the verdicts per CPU second to expect, or None if a problem has another language than
+    the measured ones, or a project."""
+    seconds = 0.0
+    for problem in problems:
+        if problem.test_command or problem.language not in _VERDICTS_PER_CPU_S:
+            return None
+        runs = len(problem.tests) if problem.judge == "stdio" else 1
+        seconds += 1 / _VERDICTS_PER_CPU_S[problem.language] + (runs - 1) * _RUN_S
+    return len(problems) / seconds if problems else None
+
+
 def rates_of_proof(path: Path, model: str | None) -> tuple[dict[str, float], GpuSpeed]:
     """Returns the rates and the GPU's speed from the file of `make test-gpu`. Its rates are left
     out unless they are those of `model`."""
@@ -73,8 +90,7 @@ def rates_of_proof(path: Path, model: str | None) -> tuple[dict[str, float], Gpu
 def measured_rates(run: Path, skipped: int = 0) -> dict[str, float]:
     """Returns the rates of a RAFT run, averaged over its cycles after the `skipped` first ones.
 
-    Because sampling and judging overlap, the engines' rate is a lower bound and the verifiers' rate
-    is unknown.
+    Because sampling and judging overlap, the engines' rate is a lower bound.
     """
     path = run / STATISTICS
     try:
@@ -88,7 +104,10 @@ def measured_rates(run: Path, skipped: int = 0) -> dict[str, float]:
         samples = sum(r["selection"]["samples"] + r["selection"].get("repairs", 0) for r in sampled)
         trained = sum(r["training"]["trained_tokens"] for r in records)
         training = sum(r["training"]["seconds"] for r in records)
+        timed = [r for r in sampled if r.get("rollouts", {}).get("verifying_s")]
+        judged = sum(r["selection"]["samples"] + r["selection"].get("repairs", 0) for r in timed)
         return {
+            "programs": judged / (sum(r["rollouts"]["verifying_s"] for r in timed) or 1),
             "engine": tokens / seconds / engines,
             "answer": tokens / samples,
             "kept": sum(r["training"]["rows"] for r in sampled) / samples,

@@ -154,7 +154,7 @@ def _hours_lines(plan: Plan) -> list[str]:
     rates_by_setting = {
         "engine_tokens_per_s": (rates.engine, "an engine generates {:,.0f} tokens/s"),
         "trainer_tokens_per_s": (rates.trainer, "a trainer trains on {:,.0f} tokens/s"),
-        "programs_per_s": (rates.programs, "a CPU judges {:g} programs/s"),
+        "programs_per_s": (rates.programs, "a CPU judges {:.3g} programs/s"),
     }
     facts = [f"a completion has {rates.answer_tokens:.0f} tokens"]
     if rates.turns > 1:

@@ -1,21 +1,49 @@
-"""Finds the samples of a cycle that pass their tests after the compiler's fixes.
+"""Has the compiler fix samples of the problems that a cycle did not solve.
 
-If a Rust program does not compile, the verifier can apply rustc's suggestions. It stores the result
-as `fixed_code` only if that passes the tests. Such code can be trained on for problems that the
-model did not solve by itself.
+A fixed program that passes its tests is stored as `fixed_code` in its sample's verdict.
 """
 
+from collections import defaultdict
 from collections.abc import Sequence
 from typing import Any
 
 from haloforge.languages.rust import RUST
+from haloforge.runtime.sampling.committing import judge_each
+from haloforge.runtime.session import Session
 from haloforge.schema import Outcome, Problem
 from haloforge.store.judged import read_joined
 from haloforge.store.layout import CycleFolder
-from haloforge.store.shards import sample_shards
+from haloforge.store.shards import ShardWriter, read_judged, sample_shards
 from haloforge.tasks.task import Task
 
 _READ = ["sample_id", "problem_id", "index", "policy", "fixed_code"]
+
+
+def find_fixes(session: Session, cycle: CycleFolder, unsolved: Sequence[Problem]) -> None:
+    """Tries each problem's compile errors in the order of their samples, until one is fixed."""
+    already_fixed = fixed_samples(cycle, unsolved)
+    problems = {each.problem_id: each for each in unsolved if each.problem_id not in already_fixed}
+    untried = defaultdict[str, list[dict[str, Any]]](list)
+    for sample, verdict in read_judged(cycle.samples):
+        if verdict["outcome"] == Outcome.COMPILE_ERROR and sample["problem_id"] in problems:
+            untried[sample["problem_id"]].append(sample | {"verdict_to_fix": verdict})
+    for samples in untried.values():
+        samples.sort(key=lambda sample: -sample["index"])
+    title, verify = f"raft cycle {cycle.number}: the compiler's fixes", session.settings.verify
+    with ShardWriter(cycle.samples, replaces=Outcome.COMPILE_ERROR) as shards:
+        while wave := [samples.pop() for samples in untried.values() if samples]:
+            for sample, verdict in judge_each(session, title, verify, problems, wave, len(wave)):
+                task = Task(problems[sample["problem_id"]])
+                if verdict.get("fixed_code") and _completion(task, verdict["fixed_code"]):
+                    shards.add(sample | {"end_reason": None}, verdict)
+                    untried[sample["problem_id"]].clear()
+
+
+def _completion(task: Task, code: str) -> str | None:
+    """Returns `code` as the model's answer. If the prompt supplies the start of the answer, the
+    model could never write one that begins differently."""
+    completion = task.format.completion_of(code, RUST.fence)
+    return completion if completion.startswith(task.prompt.completion_start()) else None
 
 
 def fixed_samples(cycle: CycleFolder, problems: Sequence[Problem]) -> dict[str, dict[str, Any]]:
@@ -32,10 +60,7 @@ def fixed_samples(cycle: CycleFolder, problems: Sequence[Problem]) -> dict[str, 
             name = row["problem_id"]
             if name not in tasks or (name in first and first[name]["index"] < row["index"]):
                 continue
-            completion = tasks[name].format.completion_of(row["fixed_code"], RUST.fence)
-            # If the prompt supplies the start of the answer, the model could never write a
-            # completion that begins differently.
-            if completion.startswith(tasks[name].prompt.completion_start()):
+            if completion := _completion(tasks[name], row["fixed_code"]):
                 first[name] = row | {
                     "completion": completion,
                     "outcome": Outcome.PASSED.value,

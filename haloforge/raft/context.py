@@ -3,7 +3,7 @@
 A run can only be resumed with the same identity.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Self
 
@@ -72,6 +72,8 @@ class RunContext(Rollouts):
     teacher: Teacher | None = None
     """The source of correct completions for unsolved problems: a teacher model, the reference
     solutions or the compiler's fixes. It is None if the run uses none, or distills from a model."""
+    advised: set[str] = field(default_factory=set, init=False)
+    """The subjects on which the user has had advice, which is given only once."""
 
     @property
     def schedule(self) -> CycleSchedule:

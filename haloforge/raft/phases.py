@@ -27,7 +27,12 @@ from haloforge.raft.curriculum import CyclePlan, record_rates
 from haloforge.raft.held_out import HeldOutEvaluator
 from haloforge.raft.policies import Policies
 from haloforge.raft.regression import RegressionWatch
-from haloforge.raft.reporting import describe_data, report_selection, selection_warnings
+from haloforge.raft.reporting import (
+    describe_data,
+    report_selection,
+    report_waiting,
+    selection_warnings,
+)
 from haloforge.raft.rounds import round_sizes
 from haloforge.raft.sampler import CycleSampler
 from haloforge.raft.select import Selection, choose_samples, select
@@ -80,6 +85,7 @@ class TrainingCycle:
         self._plan = self._clock.time("sample_and_verify", sample)
         self.run.session.observer.sampled(self._rollout_figures)
         self._note_first_token()
+        report_waiting(self.run, EngineLoad.read(self.folder.samples))
 
     def select(self) -> Selection:
         """Chooses the samples to train on. Raises an error if there are too few, unless the run may

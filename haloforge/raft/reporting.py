@@ -8,9 +8,17 @@ from haloforge.config.raft import RaftSettings
 from haloforge.raft.context import RunContext
 from haloforge.raft.select import Selection
 from haloforge.raft.statistics import signs_of_collapse, step_line
+from haloforge.runtime.sampling.engine_load import EngineLoad
 from haloforge.store.layout import CycleFolder
 from haloforge.store.storage import is_served
 from haloforge.train.plan import StepPlan
+
+
+def report_waiting(run: RunContext, load: EngineLoad) -> None:
+    """Says once in a run how many more cores would keep the engines from waiting."""
+    if "cores" not in run.advised and (advice := load.advice(run.session.fleet.max_actors)):
+        run.advised.add("cores")
+        run.session.report.say(f"raft: {advice}")
 
 
 def report_selection(run: RunContext, selection: Selection) -> None:

@@ -18,7 +18,7 @@ from haloforge.client.answer_log import FILE, Answers
 from haloforge.config import Settings
 from haloforge.console.progress import Report
 from haloforge.model.policy import Policy
-from haloforge.raft.compiler_fixes import fixed_samples
+from haloforge.raft.compiler_fixes import find_fixes, fixed_samples
 from haloforge.raft.schedule import schedule_of
 from haloforge.raft.select import Selection
 from haloforge.rollout.settings import Sampling
@@ -90,8 +90,11 @@ class Teacher:
         ids = (problem.problem_id for problem in problems)
         return [self._correct[problem_id] for problem_id in ids if problem_id in self._correct]
 
-    def cycle_folder(self, cycle: int) -> CycleFolder:
-        return CycleFolder(self._output, cycle)
+    def fixes(self, unsolved: Sequence[Problem], cycle: int) -> dict[str, dict[str, Any]]:
+        """Returns a sample that the compiler has fixed for each problem that has one, by its id."""
+        folder = CycleFolder(self._output, cycle)
+        find_fixes(self._session, folder, unsolved)
+        return fixed_samples(folder, unsolved)
 
     def _folder(self, cycle: int) -> Path:
         run = RunFolder(self._output)
@@ -202,7 +205,7 @@ def teacher_rows(
         room = config.max_train_samples - selection.rows
     rows = []
     if settings.verify.compiler_fixes:
-        fixed = fixed_samples(teacher.cycle_folder(cycle), unsolved)
+        fixed = teacher.fixes(unsolved, cycle)
         rows += [fixed[problem.problem_id] for problem in unsolved if problem.problem_id in fixed]
         rows = rows[:room]
         _report(settings, report, cycle, "the compiler's fixes solve", len(rows), len(unsolved))

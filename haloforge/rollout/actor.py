@@ -302,7 +302,7 @@ class EngineActor:
         self._checked_digest = policy.digest
 
     @ray.method(max_task_retries=_RETRY_AFTER_EVERY_RESTART)
-    async def facts(self) -> dict[str, Any]:
+    async def facts(self, begins_stage: bool = False) -> dict[str, Any]:
         """Returns the engine's state and metrics.
 
         `policy` is the loaded policy's digest, or '' if none is loaded. `first_token_at` is the
@@ -310,12 +310,15 @@ class EngineActor:
         spent in flight in this process. `capacity` is the number of requests that can run at once.
         `check` says how well the engine reproduced the trainer's log-probabilities for the policy.
         """
+        if begins_stage:
+            self._in_flight.begin_stage()
         return {
             "policy": self._loaded_digest,
             "swap_seconds": self._swap_seconds,
             "first_token_at": self._first_token_at,
             "in_flight": self._in_flight.count,
             "request_s": self._in_flight.request_seconds(),
+            "idle_s": self._in_flight.idle_seconds(),
             "finished": self._num_finished,
             "capacity": self._engine_info.get("max_num_seqs", 0),
             "pid": os.getpid(),

@@ -148,11 +148,13 @@ class EnginePool:
         """Returns the state and metrics of each engine that responds in time, as a list."""
         return list(self.loads(timeout_s).values())
 
-    def loads(self, timeout_s: float = _FACTS_TIMEOUT_S) -> dict[str, dict[str, Any]]:
+    def loads(
+        self, timeout_s: float = _FACTS_TIMEOUT_S, begins_stage: bool = False
+    ) -> dict[str, dict[str, Any]]:
         """Returns how busy each engine is, with its other state and metrics, by the engine's name.
         Engines that do not respond in time are left out."""
         names = {
-            engine.facts.remote(): name_of(self._started.index(engine))
+            engine.facts.remote(begins_stage): name_of(self._started.index(engine))
             for engine in list(self.engines)
         }
         if not names:

@@ -36,6 +36,7 @@ BUSY_FACTOR = 10
 # A program is stopped if extending its deadline would gain fewer seconds than this.
 MIN_EXTENSION_S = 0.02
 CHECK_EVERY_S = 0.1  # The interval in seconds at which all limits are checked.
+_TICK_S = 0.01  # The resolution of the CPU times in /proc.
 # The assumed rate, in bytes per second, at which a program can fill memory. Memory is checked again
 # before the remaining allowance could be used up at this rate.
 FILL_RATE = 8 * 1024 * MIB
@@ -98,7 +99,7 @@ class Box:
         sandboxes share the folder."""
         self._start = start
         self._deadline = start + limits.wall_s
-        self._next_check = start + CHECK_EVERY_S
+        self._next_check = start + min(CHECK_EVERY_S, limits.cpu_s)
         self._next_memory_check = start + limits.memory_mb * MIB / FILL_RATE
         self._readers = {stdout: self._on_stdout, stderr: self._on_stderr, status: self._on_status}
         self._stdout = bytearray()
@@ -263,8 +264,11 @@ class Box:
         """Stops the sandbox if it exceeds its limit on CPU time, output or disk space."""
         self._measure_starvation()
         has_cpu_limit = self.limits.cpu_s < math.inf
-        if has_cpu_limit and usage.cpu_seconds(self.processes()) > self.limits.cpu_s:
-            self._stop("time")
+        if has_cpu_limit:
+            left_s = self.limits.cpu_s - usage.cpu_seconds(self.processes())
+            self._next_check = min(self._next_check, time.monotonic() + max(left_s, _TICK_S))
+            if left_s < 0:
+                self._stop("time")
         if self.into_file:
             self._check_output_file()
         if self.exceeds_disk():

@@ -61,10 +61,10 @@ class Judged:
 class ShardWriter:
     """Buffers judged samples, and commits them every 4,096 rows or 10 seconds, and on exit.
 
-    If a sample's stored verdict is an infrastructure error, a new verdict replaces it.
+    A new verdict replaces a stored one that has the outcome `replaces`.
     """
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, replaces: Outcome = Outcome.INFRA_ERROR) -> None:
         self._folder = folder
         # `add` buffers in `_rows`, and `add_tables` in `_tables`. Both are keyed by the kind of
         # shard, SAMPLES or VERDICTS, which is also the name of its subfolder.
@@ -75,8 +75,8 @@ class ShardWriter:
         for name in (*_SCHEMAS, COMMITS):
             (folder / name).mkdir(parents=True, exist_ok=True)
         self._next_commit = _next_number(folder)
-        self._lost = _lost_shards(folder)
-        # These hold the new verdicts of lost samples and the replayed episodes, by sample id.
+        self._replaceable = _shards_with(replaces, folder)
+        # These hold the new verdicts of stored samples and the replayed episodes, by sample id.
         self._rejudged: dict[str, dict[str, Any]] = {}
         self._replayed: dict[str, dict[str, Any]] = {}
         self._lock = threading.RLock()
@@ -88,7 +88,7 @@ class ShardWriter:
         """Adds one sample and its verdict. They reach the disk with the next commit."""
         with self._lock:
             self._raise_background_failure()
-            if sample["sample_id"] in self._lost:
+            if sample["sample_id"] in self._replaceable:
                 self._rejudged[sample["sample_id"]] = verdict
                 # Only a replayed episode has an `end_reason`. A sample that was merely judged again
                 # has none, and its stored row is kept.
@@ -165,7 +165,7 @@ class ShardWriter:
 
     def _replace(self, kind: str, rows: dict[str, dict[str, Any]]) -> None:
         """Replaces committed rows by rewriting their shards. The row counts stay the same."""
-        shards = {self._folder / kind / self._lost[sample_id].name for sample_id in rows}
+        shards = {self._folder / kind / self._replaceable[sample_id].name for sample_id in rows}
         for shard in sorted(shards):
             before = read_table(shard, _SCHEMAS[kind].names).to_pylist()
             after = [rows.get(row["sample_id"], row) for row in before]
@@ -251,7 +251,7 @@ def generated_tokens(folder: Path) -> int:
 
 def lost_ids(folder: Path) -> set[str]:
     """Returns the ids of the committed samples whose verdict is an infrastructure error."""
-    return set(_lost_shards(folder))
+    return set(_shards_with(Outcome.INFRA_ERROR, folder))
 
 
 def unplayed_ids(folder: Path) -> set[str]:
@@ -264,16 +264,16 @@ def unplayed_ids(folder: Path) -> set[str]:
     return unplayed
 
 
-def _lost_shards(folder: Path) -> dict[str, Path]:
-    """Maps the id of each sample whose verdict is an infrastructure error to its verdict shard."""
-    lost: dict[str, Path] = {}
+def _shards_with(wanted: Outcome, folder: Path) -> dict[str, Path]:
+    """Maps the id of each sample with this outcome to its verdict shard."""
+    found: dict[str, Path] = {}
     for commit in committed(folder):
         shard = commit.file(VERDICTS)
         rows = _values(shard, "sample_id", "outcome", "raw_outcome")
         for sample_id, outcome, raw_outcome in rows:
-            if Outcome.INFRA_ERROR in (outcome, raw_outcome):
-                lost[sample_id] = shard
-    return lost
+            if wanted in (outcome, raw_outcome):
+                found[sample_id] = shard
+    return found
 
 
 def _values(shard: Path, *columns: str) -> Iterator[tuple[Any, ...]]:

@@ -6,8 +6,12 @@ and `apply_suggestions` makes the replacements. This is repeated until the code 
 
 from dataclasses import replace
 
+from haloforge.errors import InfraError
 from haloforge.languages.rust import RUST
 from haloforge.languages.rust_fixes import CHECK, apply_suggestions
+from haloforge.verify import toolchains
+from haloforge.verify.judges.judgement import describe_ending, is_repeatable_run
+from haloforge.verify.kinds.base import JudgeContext
 from haloforge.verify.limits import compile_limits
 from haloforge.verify.workplaces import Workplace
 
@@ -17,13 +21,27 @@ names, types and borrows in turn."""
 _DIAGNOSTICS_KB = 1024
 
 
-def fixed_by_compiler(code: str, starter: str, place: Workplace) -> str | None:
+def may_have_fix(diagnostics: str) -> bool:
+    """Returns whether rustc's messages have a suggestion, or an error that haloforge can fix."""
+    return "help:" in diagnostics or "cannot be indexed by" in diagnostics
+
+
+def fixed_by_compiler(code: str, starter: str, context: JudgeContext) -> str | None:
     """Returns the Rust `code` after its compiler's suggestions, or None if it needs none or they do
     not make it compile.
 
     `starter` is the code that the model was given to continue. If `code` begins with it, so does
-    the result. The compiler runs in the sandbox of `place`. Raises InfraError if the sandbox fails.
+    the result. Raises InfraError if the sandbox fails.
     """
+    rust = toolchains.select(toolchains.AUTO, RUST.fence, None)
+    assert rust
+    version = toolchains.version(rust, context.place.sandbox.places)
+    key = context.key(code, ["fix", starter, version])
+    fixed: str | None = context.remembered(key, lambda: _fixed(code, starter, context.place))
+    return fixed
+
+
+def _fixed(code: str, starter: str, place: Workplace) -> str | None:
     limits = replace(compile_limits(place.settings), output_kb=_DIAGNOSTICS_KB)
     original = code.encode(errors="replace")
     unchangeable = starter.rstrip().encode() if code.startswith(starter.rstrip()) else b""
@@ -33,6 +51,8 @@ def fixed_by_compiler(code: str, starter: str, place: Workplace) -> str | None:
             checked = place.sandbox.run(CHECK, {RUST.source: source}, b"", limits, "rustc")
         if checked.clean:  # The compiler found no error.
             return None if source == original else source.decode(errors="replace")
+        if not is_repeatable_run(checked):
+            raise InfraError(f"rustc {describe_ending(checked)}")
         fixed = apply_suggestions(source, checked.stdout, unchangeable)
         if fixed == source:
             return None

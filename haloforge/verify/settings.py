@@ -55,8 +55,8 @@ class VerifySettings(Section):
     """Wall-clock time limit for one run of a program, in seconds. A problem's `limits` override
     this and the other limits for running a program."""
     run_cpu_s: float | None = Field(None, gt=0)
-    """CPU time limit for one run of a program, in seconds, summed over its threads. If null, only
-    wall-clock time is limited."""
+    """CPU time limit for one run of a program, in seconds, summed over its threads. If null,
+    the limit for a training sample follows from the time of its problem's reference."""
     run_memory_mb: int = Field(512, gt=0)
     """Memory limit for one run of a program, in MB."""
     processes: int = Field(32, gt=0)
@@ -84,9 +84,9 @@ class VerifySettings(Section):
     environment: str | None = None
     """Name of an environment from `halo-forge env prepare`. Programs may use its libraries."""
     compiler_fixes: bool = False
-    """If a RAFT sample in Rust does not compile, apply rustc's suggestions and test it again.
-    A fixed program that passes is trained on if no sample solved its problem. Verdicts, pass rates
-    and benchmarks do not change."""
+    """If no RAFT sample solves a problem in Rust, apply rustc's suggestions to those that do not
+    compile, and train on the first that then passes. Outcomes, pass rates and benchmarks do not
+    change."""
 
     _snapshot: str | None = PrivateAttr(None)
 

@@ -11,6 +11,7 @@ diagnostics.
 import contextlib
 import logging
 import re
+import secrets
 import threading
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
@@ -31,8 +32,8 @@ from haloforge.schema.sample import VerdictCause
 from haloforge.store.cache import cache_folder
 from haloforge.verify import rewards, toolchains
 from haloforge.verify.answers import program_of, traits_of
-from haloforge.verify.cache import JudgementCache, uses_chance
-from haloforge.verify.compiler_fixes import fixed_by_compiler
+from haloforge.verify.cache import JudgementCache, content_key, uses_chance
+from haloforge.verify.compiler_fixes import fixed_by_compiler, may_have_fix
 from haloforge.verify.converted_calls import adjusted_for
 from haloforge.verify.custom_sources import VerifierSource
 from haloforge.verify.custom_verifier import LoadedVerifier
@@ -55,6 +56,7 @@ from haloforge.verify.pinning import pinned
 from haloforge.verify.project.judge import Project
 from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
+from haloforge.verify.time_limits import ReferenceLimits
 from haloforge.verify.toolchain_check import require_working_toolchain
 from haloforge.verify.workplaces import Workplace, Workplaces
 
@@ -64,6 +66,8 @@ DIAGNOSTICS_BYTES = 4096
 """The maximum size of a verdict's diagnostics."""
 _COPIED_FIELDS = vars(Judgement(Outcome.NO_CODE)).keys() & Verdict.model_fields.keys()
 """The fields of a judge's result that are copied into the stored verdict."""
+Cycle = tuple[str, int]
+"""The id of a stage of sampling, and the number of its training cycle."""
 
 
 def require_toolchains(verifier: VerifySettings | str, problems: Iterable[Problem]) -> bool:
@@ -112,6 +116,7 @@ class Verifier:
         self.custom = LoadedVerifier(custom_source) if custom_source else None
         self.sandbox = Sandbox.probe(settings)
         self.cache = None
+        self._stage = secrets.token_hex(8)
         self._faults = Faults()
         # Without a sandbox a program could change the cache.
         if settings.cache and self.sandbox.tier != UNSAFE:
@@ -125,6 +130,7 @@ class Verifier:
             with contextlib.suppress(OSError, ResourceError):
                 mount_header_folder(self.sandbox)
         self._workplaces = Workplaces()
+        self._limits = ReferenceLimits(settings)
         self._memory: dict[str, Any] = {}
         """Values that judges keep between completions, such as results of reference solutions."""
         # Refuse to start on a node on which the libraries of `verify.environment` do not work.
@@ -168,6 +174,7 @@ class Verifier:
         """Frees the remembered results of reference solutions. Call this if none of the problems
         judged so far will be judged again."""
         self._memory = {}
+        self._limits = ReferenceLimits(self.settings)
         self._faults = Faults()
 
     def close(self) -> None:
@@ -205,19 +212,26 @@ class Verifier:
                 precompile(self.sandbox, self.settings)
                 self._must_precompile = False
 
-    def verify(self, sample: dict[str, Any]) -> dict[str, Any]:
+    def verify(self, sample: dict[str, Any], stage: str = "") -> dict[str, Any]:
         """Judges a row of SAMPLE_SCHEMA, and returns a row of VERDICT_SCHEMA.
 
         The sample may also have the key `code`, a program that needs no extraction, and the key
         `problem`, a `Problem` or its JSON. If judging itself fails, it is retried once. After that
         the outcome is `infra_error`. It is `problem_error` if the problem is at fault, which no
         sample can cause (`faults.py`). Raises InputError for an unknown problem.
+
+        The verifiers of one `stage` judge the equal programs of a training cycle only once. A
+        sample with the key `verdict_to_fix` gets that verdict back, with any `fixed_code`.
         """
         problem = self.problem_of(sample)
         verifier = self.settings.verifier
         is_custom = self.custom is not None
         program = program_of(sample, problem, verifier, is_custom)
         text = sample.get("completion")
+        cycle = (stage or self._stage, sample["cycle"]) if sample.get("cycle") else None
+        if failed := sample.get("verdict_to_fix"):
+            fixed = program and self._fixed_code(program, problem, failed["diagnostics"], cycle)
+            return {**failed, "fixed_code": fixed}
         # Samples that are scored have cycle 0. Their problem is checked even if they do not get as
         # far as its tests, so that every model is scored on the same problems.
         fault = self._fault(problem) if sample.get("cycle") == 0 else None
@@ -227,35 +241,35 @@ class Verifier:
             toolchain = ""
             judgement = fault or Judgement(Outcome.NO_CODE, diagnostics=reason)
         else:
-            toolchain, judgement = self._judge_with_retries(program, problem, fault)
+            toolchain, judgement = self._judge_with_retries(program, problem, fault, cycle)
         verdict = self._verdict(sample, problem, toolchain, judgement)
         # The raw outcome shows whether the whole completion works without extracting its code.
         if self.settings.raw:
             verdict["raw_outcome"] = self._raw_outcome(text, problem, program, judgement)
-        # The samples of a benchmark have cycle 0, and are never trained on.
-        if self.settings.compiler_fixes and sample.get("cycle") and program:
-            verdict["fixed_code"] = self._fixed_code(program, problem, judgement)
         solution = judgement.patch or program or sample.get("completion") or ""
         # The hash identifies duplicates. A trivial program, such as an empty `main`, does nothing.
         program_hash, trivial = traits_of(solution, problem, judgement.outcome, verifier, is_custom)
         return verdict | {"program_hash": f"{program_hash:016x}", "trivial": trivial}
 
-    def _fixed_code(self, program: Extracted, problem: Problem, judgement: Judgement) -> str | None:
-        """Applies rustc's suggested fixes to a Rust program that does not compile. Returns the
-        fixed code if it passes the tests, and None otherwise."""
+    def _fixed_code(
+        self, program: Extracted, problem: Problem, diagnostics: str, cycle: Cycle | None
+    ) -> str | None:
+        """Applies rustc's suggested fixes to a Rust program that failed with `diagnostics`. Returns
+        the fixed code if it passes the tests, and None otherwise."""
         is_rust = (problem.language or program.language) == RUST.fence
         is_one_file = not (self.custom or JUDGES[problem.judge].has_files)
-        if not (is_rust and is_one_file and judgement.outcome is Outcome.COMPILE_ERROR):
+        was_clipped = len(diagnostics.encode()) > DIAGNOSTICS_BYTES - 4
+        if not (is_rust and is_one_file and (was_clipped or may_have_fix(diagnostics))):
             return None
         starter = problem.starter_code.get(RUST.fence, "")
         try:
-            code = fixed_by_compiler(program.code, starter, self._workplace(problem))
+            code = fixed_by_compiler(program.code, starter, self._context(problem))
         except (InfraError, OSError) as error:
             _warn_of_lost_fix(problem, str(error))
             return None
         if code is None:
             return None
-        _, fixed = self._judge_with_retries(replace(program, code=code), problem)
+        _, fixed = self._judge_with_retries(replace(program, code=code), problem, cycle=cycle)
         if fixed.outcome is Outcome.INFRA_ERROR:
             _warn_of_lost_fix(problem, fixed.diagnostics)
         return code if fixed.outcome is Outcome.PASSED else None
@@ -282,7 +296,11 @@ class Verifier:
         return raw_judgement.outcome.value
 
     def _judge_with_retries(
-        self, program: Extracted | None, problem: Problem, fault: Judgement | None = None
+        self,
+        program: Extracted | None,
+        problem: Problem,
+        fault: Judgement | None = None,
+        cycle: Cycle | None = None,
     ) -> tuple[str, Judgement]:
         """Returns the toolchain's name and the judgement, and retries if judging itself fails.
         Tests that are known to be broken, or that have this `fault`, are not run again."""
@@ -290,7 +308,7 @@ class Verifier:
         # Edits are applied even then, so that another harness can score their patch.
         if fault and not self._judge_of(problem).applies_edits:
             return "", fault
-        toolchain, judgement = _with_retries(partial(self._judge, program, problem))
+        toolchain, judgement = _with_retries(partial(self._judge, program, problem, cycle))
         # A custom verifier has no control, so its word is taken.
         if not fault and judgement.outcome is Outcome.PROBLEM_ERROR and not self.custom:
             fault = self._fault(problem)
@@ -351,14 +369,20 @@ class Verifier:
             fields["tests_total"] = len(problem.tests)
         return Verdict(**fields).model_dump(mode="json")
 
-    def _judge(self, program: Extracted | None, problem: Problem) -> tuple[str, Judgement]:
+    def _judge(
+        self, program: Extracted | None, problem: Problem, cycle: Cycle | None
+    ) -> tuple[str, Judgement]:
         """Judges a program once, and gives the outcome `no_code` if it is missing or empty."""
         if self._judge_of(problem).applies_edits:
             # Even a completion without edits is run, so that it is not blamed for a broken problem.
             return self._run(program or Extracted("", None), problem)
         if program is None:
             return "", Judgement(Outcome.NO_CODE)
-        toolchain, judgement = self._run(program, problem)
+        if cycle and not self.custom:
+            run = partial(self._run, cycle=cycle)
+            toolchain, judgement = self._limits.judge(run, program, problem)
+        else:
+            toolchain, judgement = self._run(program, problem)
         # Code that defines nothing is rejected only after it has compiled, so that code which does
         # not compile still gets the compiler's diagnostics.
         if judgement.compiled and not self.custom:
@@ -367,24 +391,22 @@ class Verifier:
                 return "", Judgement(Outcome.NO_CODE, diagnostics="the code defines nothing")
         return toolchain, judgement
 
-    def _run(self, program: Extracted, problem: Problem) -> tuple[str, Judgement]:
+    def _run(
+        self, program: Extracted, problem: Problem, cycle: Cycle | None = None
+    ) -> tuple[str, Judgement]:
         """Has the problem's judge test a program, unless the judgement is cached. Returns the
         toolchain's name and the judgement."""
         problem = adjusted_for(problem, program.code)
         # A prelude is code that every solution of the problem may rely on, such as imports.
         program = replace(program, code=with_prelude(program.code, problem, program.language))
         problem = _with_snapshots(problem)
-        context = JudgeContext(
-            place=self._workplace(problem),
-            cache=self.cache,
-            memory=self._memory,
-            precompile_headers=self._precompile,
-        )
+        context = self._context(problem)
         trial = self._judge_of(problem).trial(program, problem, context)
         if self.cache is None:
             return trial.toolchain, _with_uncached_parts(trial.run(), trial)
         key = context.key(trial.patch or program.code, [bool(trial.patch), *trial.depends_on])
-        judgement = self.cache.get(key)
+        key_in_cycle = content_key(key, cycle)
+        judgement = self.cache.get(key) or (self.cache.get(key_in_cycle) if cycle else None)
         if judgement is None:
             judgement = trial.run()
             judgement = replace(
@@ -397,7 +419,21 @@ class Verifier:
             is_luck = has_run and uses_chance(program.code)
             if not (is_luck or _MISSING_DEPENDENCY.search(judgement.diagnostics)):
                 self.cache.put(key, judgement, needs_second_run=has_run)
+            if (
+                cycle
+                and has_run
+                and (judgement.is_repeatable or judgement.outcome is Outcome.TIMEOUT)
+            ):
+                self.cache.put(key_in_cycle, replace(judgement, is_repeatable=True))
         return trial.toolchain, _with_uncached_parts(judgement, trial)
+
+    def _context(self, problem: Problem) -> JudgeContext:
+        return JudgeContext(
+            place=self._workplace(problem),
+            cache=self.cache,
+            memory=self._memory,
+            precompile_headers=self._precompile,
+        )
 
 
 _COMPILER_OUTCOMES = (Outcome.COMPILE_ERROR, Outcome.COMPILED, Outcome.COMPILED_WITH_WARNINGS)

@@ -80,21 +80,22 @@ def ours(count, folder):
                 yield stage
             seconds["train" if name.startswith("train") else "generate"] += time.monotonic() - began
 
-    class TimedSession(Session):
-        """Times each swap."""
-
-        def engines(self, policy):
+    def timed(load):
+        def timed_load(policy):
             began = time.monotonic()
-            pool = super().engines(policy)
+            pool = load(policy)
             seconds["reload"] += time.monotonic() - began
             return pool
+
+        return timed_load
 
     prompts = folder / "problems.jsonl"
     write_problems(count, prompts)
     arriving = time.monotonic()
     output = folder / "raft"
-    with TimedSession(load_settings(None, {**SETTINGS, "raft.prompts": str(prompts)})) as session:
+    with Session(load_settings(None, {**SETTINGS, "raft.prompts": str(prompts)})) as session:
         session.report = Clock()
+        session.engines.load = timed(session.engines.load)
         policy = session.policy(None)
         session.engines.load(policy)
         seconds.clear()

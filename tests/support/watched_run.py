@@ -63,8 +63,8 @@ class AnsweringEngine(SleepingEngine):
         pass
 
     @ray.method(max_task_retries=-1)
-    async def facts(self) -> dict[str, Any]:
-        return await super().facts()
+    async def facts(self, begins_stage=False) -> dict[str, Any]:
+        return await super().facts(begins_stage)
 
     @ray.method(max_task_retries=-1)
     async def set_policy(self, policy: Policy) -> float:

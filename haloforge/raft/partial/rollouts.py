@@ -146,7 +146,7 @@ class PartialSampler(CycleSampler):
         stream = self._resumed_stream(checked_engines(session, policy, folder, self._title))
         with (
             EngineWatch(session, stream.pool, folder, self._title),
-            measuring_load(session.settings, session.report, stream.pool, folder, self._title),
+            measuring_load(session, stream.pool, folder, self._title),
             session.report.stage(self._title, self._groups_per_cycle, "groups") as stage,
         ):
             self._collect(stream, until=lambda: self._poll_queue(queue, stage, recorded))

@@ -32,8 +32,9 @@ class PartialRollouts:
     ) -> None:
         self.pool = pool
         self._session = session
+        episodes = session.settings.rollout.episodes_per_verifier if sampling.episodes else 0
         self._verifiers = session.verifiers.open_queue(
-            session.settings.verify, problems, num_samples, sampling.episodes is not None
+            session.settings.verify, problems, num_samples, episodes
         )
         self._stream = SampleStream(self._verifiers, "raft")
         one_turn = sampling.model_copy(update={"episodes": None})

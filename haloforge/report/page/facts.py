@@ -18,7 +18,7 @@ from haloforge.console.names import plural
 from haloforge.console.sanitize import visible
 from haloforge.console.secrets import redacted
 from haloforge.errors import InputError
-from haloforge.report.page.files import mapping
+from haloforge.report.page.files import mapping, number
 from haloforge.report.page.measures import by_measure, measures_of
 from haloforge.report.page.run import Run
 from haloforge.report.page.svg import Table, by_column
@@ -257,6 +257,10 @@ def times(run: Run) -> list[Table]:
         for step in steps:
             took = [duration(cycle.seconds.get(step)) for cycle in run.cycles]
             columns[visible(step).replace("_", " ")] = took
+        figures = [mapping(cycle.record.get("rollouts")) for cycle in run.cycles]
+        waited = [number(each.get("waited_for_verdicts")) for each in figures]
+        if any(share is not None for share in waited):
+            columns["engines waited for verdicts"] = [percent(share, 0) for share in waited]
         tables.append(by_column("Wall time by step of each cycle", columns))
     return tables
 

@@ -41,6 +41,7 @@ _CURVES = {
     "gradient norm": _Curve(("training", "grad_norm"), ".3g"),
     "age of tokens, cycles": _Curve(("rollouts", "mean_age"), ".2f"),
     "requests per engine": _Curve(("rollouts", "requests_per_engine"), ".0f"),
+    "engines waiting for verdicts": _Curve(("rollouts", "waited_for_verdicts"), ".0%"),
     "prefix cache hit rate": _Curve(("rollouts", "cache_hit_rate"), ".0%"),
 }
 

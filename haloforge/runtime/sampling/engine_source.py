@@ -106,7 +106,7 @@ class EngineSource(SampleSource):
 
         with (
             EngineWatch(session, pool, job.folder, job.title) as watch,
-            measuring_load(session.settings, session.report, pool, job.folder, job.title),
+            measuring_load(session, pool, job.folder, job.title),
         ):
             pending.commit(one_pass, is_exhausted=lambda: budget.used_up)
 

@@ -169,8 +169,11 @@ class PendingSamples:
         return verifiers.queue(self.store.verify, self._problems(), self.num_missing)
 
     def episode_queue(self) -> ActorQueue[Request]:
-        verifiers = self.store.session.verifiers
-        return verifiers.open_queue(self.store.verify, self._problems(), self.num_missing, True)
+        session = self.store.session
+        episodes = session.settings.rollout.episodes_per_verifier
+        return session.verifiers.open_queue(
+            self.store.verify, self._problems(), self.num_missing, episodes
+        )
 
     def _problems(self) -> list[Problem]:
         names = self.requests.problems(self.done.left(len(self.requests)))

@@ -115,7 +115,7 @@ class VerifierActor:
             began = time.monotonic()
             with mark.open("a") as file:
                 file.write("x")
-            verdict = verifier.verify(row)
+            verdict = verifier.verify(row, stage)
             # Remove the marker before the next sample starts, because that may kill this actor.
             mark.unlink()
             seconds.append(time.monotonic() - began)

@@ -106,11 +106,12 @@ class Verifiers:
         settings: VerifySettings,
         problems: Iterable[Problem],
         num_samples: int,
-        has_episodes: bool = False,
+        episodes: int = 0,
     ) -> ActorQueue[Any]:
-        """Returns a queue that may be used for as long as the run lasts."""
+        """Returns a queue that may be used for as long as the run lasts. If the samples are
+        episodes, each verifier plays up to `episodes` at once."""
         self.start(num_samples)
-        in_flight = self._max_episodes if has_episodes else IN_FLIGHT
+        in_flight = episodes or IN_FLIGHT
         on_work = self._observer.verifier_worked
         return ActorQueue(self, new_assignment(settings), examples(problems), on_work, in_flight)
 

@@ -27,7 +27,7 @@ class TroubledEngine:
     async def ready(self) -> None: ...
 
     @ray.method(max_task_retries=-1)
-    async def facts(self) -> dict[str, Any]:
+    async def facts(self, begins_stage=False) -> dict[str, Any]:
         """Those of an engine that is never busy when it is asked."""
         return {
             "policy": "",

@@ -34,7 +34,7 @@ class SleepingEngine:
     async def release(self):
         self._released.set()
 
-    async def facts(self):
+    async def facts(self, begins_stage=False):
         """Those of an engine that has no policy; a request counts once it has ended."""
         return {
             "policy": "",

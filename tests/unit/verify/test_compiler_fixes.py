@@ -1,6 +1,7 @@
 """rustc's suggestions repair near misses, and never change a verdict or the given code."""
 
 import json
+from contextlib import closing
 from random import Random
 from unittest import TestCase
 
@@ -8,8 +9,9 @@ import pytest
 
 from haloforge.config import load_settings
 from haloforge.errors import InputError
-from haloforge.languages.rust_fixes import apply_suggestions
+from haloforge.languages.rust_fixes import CHECK, apply_suggestions
 from haloforge.stages.preflight import check_raft
+from haloforge.verify.sandbox import Sandbox
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import Verifier
 from tests.support.call_programs import calls_problem
@@ -27,10 +29,12 @@ PROBLEM = calls_problem(
 def verify():
     verifier = Verifier(VerifySettings(cache=False, compiler_fixes=True), {"p": PROBLEM})
 
-    def verdict_on(body, cycle=1):
+    def verdict_on(body):
         completion = f"```rust\n{STARTER}\n    {body}\n}}\n```"
-        sample = {"sample_id": "s", "problem_id": "p", "completion": completion, "cycle": cycle}
-        return verifier.verify(sample)
+        sample = {"sample_id": "s", "problem_id": "p", "completion": completion, "cycle": 1}
+        verdict = verifier.verify(sample)
+        assert verdict["fixed_code"] is None
+        return verifier.verify(sample | {"verdict_to_fix": verdict})
 
     yield verdict_on
     verifier.close()
@@ -72,8 +76,24 @@ def test_a_wrong_a_hopeless_and_a_right_program_get_no_fix(verify, body):
 
 
 @pytest.mark.compiler
-def test_the_samples_of_a_benchmark_are_not_fixed(verify):
-    assert verify("items[n]", cycle=0)["fixed_code"] is None
+def test_a_fix_is_cached_and_an_error_without_a_suggestion_needs_no_compiler(tmp_path, monkeypatch):
+    monkeypatch.setenv("HALOFORGE_CACHE", str(tmp_path))
+    checks, run = [], Sandbox.run
+
+    def counted(sandbox, command, *rest, **options):
+        checks.extend([command] * (command == CHECK))
+        return run(sandbox, command, *rest, **options)
+
+    def checks_for(body):
+        checks.clear()
+        sample = {"sample_id": "s", "problem_id": "p", "code": f"{STARTER} {body} }}", "cycle": 1}
+        with closing(Verifier(VerifySettings(), {"p": PROBLEM})) as verifier:
+            verdict = verifier.verify(sample | {"verdict_to_fix": verifier.verify(sample)})
+        return len(checks), bool(verdict["fixed_code"])
+
+    monkeypatch.setattr(Sandbox, "run", counted)
+    assert [checks_for("items[n]"), checks_for("items[n]")] == [(2, True), (0, True)]
+    assert checks_for("qqqqqqqq(items, n)") == (0, False)
 
 
 def test_no_suggestion_changes_the_starter():
