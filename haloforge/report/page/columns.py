@@ -131,6 +131,7 @@ def _write_cache(path: Path, counts: Counts, stamps: list[list[int]]) -> None:
     """Caches the statistics together with the `stamps` of their shards. Write errors are
     ignored."""
     values = vars(counts) | {"rewards": [*counts.rewards.items()], "tokens": counts.tokens.tolist()}
+    values["missing_tools"] = sorted(counts.missing_tools)
     with suppress(OSError):
         path.parent.mkdir(parents=True, exist_ok=True)
         with replacing(path) as file:
@@ -146,6 +147,7 @@ def _read_cache(path: Path, shards: Sequence[Path]) -> tuple[Counts, list[list[i
         if stamps != [_stamp(shard) for shard in shards[: len(stamps)]]:
             return Counts(), []
         values |= {name: Counter(values[name]) for name in _COUNTER_FIELDS}
+        values["missing_tools"] = set(values["missing_tools"])
         values["rewards"] = Counter(dict(values["rewards"]))
         values["tokens"] = np.array(values["tokens"], np.int64)
         values["places"] = {name: (shard, row) for name, (shard, row) in values["places"].items()}

@@ -147,7 +147,7 @@ def test_that_nothing_is_tested_is_said_before_engines_start(
 
     settings = load_settings(None, {"ray.address": local_ray}, ())
     session, said = Session(settings), list[str]()
-    monkeypatch.setattr(session, "engines", no_engines)
+    monkeypatch.setattr(session.engines, "load", no_engines)
     monkeypatch.setattr(session.report, "print_unlogged", said.append)
     path = jsonl(tmp_path / "p.jsonl", [{"prompt": "x"}])
     tested = {"prompt": "x", "language": "python", "tests": [{"stdin": "", "stdout": "1"}]}

@@ -172,7 +172,9 @@ def test_a_model_that_goes_away_is_asked_again(case, monkeypatch):
     else:
         pid = case.engine()["pid"]
         pool = case.session.engines.load(case.job.policy)
-        monkeypatch.setattr(case.session, "engines", lambda _: os.kill(pid, signal.SIGKILL) or pool)
+        monkeypatch.setattr(
+            case.session.engines, "load", lambda _: os.kill(pid, signal.SIGKILL) or pool
+        )
     case.finish()
 
 
