@@ -14,7 +14,8 @@ from haloforge.store.layout import REPORT
 from haloforge.store.remote import upload_if_remote
 
 _LOWEST_PRIORITY = 19
-_WAIT_S = 60.0  # This is the time limit for writing one report.
+# Only the final report has a time limit. The others wait for idle CPUs, however long that takes.
+_WAIT_S = 300.0
 
 
 class LiveReport:
@@ -93,7 +94,7 @@ class LiveReport:
             with suppress(ProcessLookupError):  # The subprocess may have exited already.
                 os.setpriority(os.PRIO_PROCESS, child.pid, _LOWEST_PRIORITY)
         try:
-            _, stderr = child.communicate(timeout=_WAIT_S)
+            _, stderr = child.communicate(timeout=_WAIT_S if is_final else None)
         except subprocess.TimeoutExpired:
             return f"it took longer than {_WAIT_S:.0f} s"
         finally:

@@ -270,9 +270,9 @@ def failures(run: Run) -> Table | None:
     # `counts.lost` maps the first line of the diagnostics to its number of errors.
     counted = run.counted
     rows = []
-    for line, number in reasons_of(counted.values()).most_common(_MAX_FAILURE_ROWS):
+    for line, count in reasons_of(counted.values()).most_common(_MAX_FAILURE_ROWS):
         where = [name for name, counts in counted.items() if counts.lost[line]]
-        rows.append([line, ", ".join(where[:_MAX_LISTED]), f"{number:,}"])
+        rows.append([line, ", ".join(where[:_MAX_LISTED]), f"{count:,}"])
     num_errors = sum(counts.outcomes[Outcome.INFRA_ERROR] for counts in counted.values())
     # The report reads the diagnostics of only some samples, so the other errors share one row.
     if unread := num_errors - reasons_of(counted.values()).total():

@@ -9,6 +9,7 @@ from matplotlib.axes import Axes
 from haloforge.report.page import svg
 from haloforge.report.page.activity import KINDS, Tally, Timeline, tallies, timeline
 from haloforge.report.page.run import Run
+from haloforge.report.page.steps import thinned
 from haloforge.report.page.svg import Plot, Table, by_column
 from haloforge.report.page.words import NONE, duration, figure, first_to_last, listed, percent
 
@@ -162,29 +163,16 @@ def _draw_stage_bars(axes: Axes, bins: Timeline, unit_s: float) -> None:
             previous.end = end
         else:
             stage_bars.append(_StageBar(part.title, begin, end))
-        axes.barh(
-            _PHASE_ROW_Y,
-            end - begin,
-            height=0.8,
-            left=begin,
-            facecolor="none",
-            edgecolor=svg.MUTED,
-            lw=0.5,
-        )
         phase = _PHASE_LABELS.get(part.phase, part.phase.replace("_", " "))
         _label(axes, phase, begin, end, _PHASE_ROW_Y, width)
     for bar in stage_bars:
-        length = bar.end - bar.begin
-        axes.barh(
-            _STAGE_ROW_Y,
-            length,
-            height=0.9,
-            left=bar.begin,
-            facecolor=svg.LINE,
-            edgecolor=svg.MUTED,
-            lw=0.5,
-        )
         _label(axes, bar.title, bar.begin, bar.end, _STAGE_ROW_Y, width)
+    # Each row is one object, because matplotlib needs a millisecond for every separate bar.
+    phases = [(part.begin / unit_s, (part.end - part.begin) / unit_s) for part in bins.parts]
+    stages = [(bar.begin, bar.end - bar.begin) for bar in stage_bars]
+    edges: dict[str, Any] = {"edgecolor": svg.MUTED, "lw": 0.5}
+    axes.broken_barh(phases, (_PHASE_ROW_Y - 0.4, 0.8), facecolor="none", **edges)
+    axes.broken_barh(stages, (_STAGE_ROW_Y - 0.45, 0.9), facecolor=svg.LINE, **edges)
 
 
 def _label(axes: Axes, text: str, begin: float, end: float, y: float, width: float) -> None:
@@ -217,11 +205,12 @@ def throughput(run: Run) -> Plot | None:
         return None
     tokens, samples = zip(*rates.values(), strict=True)
     chart, (upper, lower) = svg.canvas(svg.HALF, 3.6, rows=2)
-    svg.bars(upper, range(len(rates)), tokens, width=0.6, fill=(svg.BLUE, ""))
-    svg.bars(lower, range(len(rates)), samples, width=0.6, fill=(svg.ORANGE, "////"))
+    names = thinned(list(rates))
+    shown_tokens, shown_samples = zip(*(rates[name] for name in names), strict=True)
+    svg.bars(upper, range(len(names)), shown_tokens, width=0.6, fill=(svg.BLUE, ""))
+    svg.bars(lower, range(len(names)), shown_samples, width=0.6, fill=(svg.ORANGE, "////"))
     svg.styled(upper, y="tokens/s")
     svg.styled(lower, y="programs/s")
-    names = list(rates)
     slant: dict[str, Any] = {"rotation": 30, "ha": "right"} if len(names) > 4 else {}
     svg.named_ticks(lower, names, most=9, **slant)
     finding = (
@@ -230,7 +219,7 @@ def throughput(run: Run) -> Plot | None:
         "from the slowest to the fastest. Engine startup is not included."
     )
     columns = {
-        "stage": names,
+        "stage": list(rates),
         "tokens/s": [figure(rate, 1) for rate in tokens],
         "programs/s": map(figure, samples),
     }

@@ -66,14 +66,14 @@ def test_the_last_state_is_written_where_one_hangs(tmp_path, stands_in):
     assert page.read_text() == "x" and said == []
 
 
-def test_one_that_takes_too_long_is_ended_and_that_is_said_once(tmp_path, stands_in, monkeypatch):
+def test_only_the_final_report_has_a_time_limit(tmp_path, stands_in, monkeypatch):
     stands_in("import os, pathlib, time\npathlib.Path({folder!r}, str(os.getpid())).touch()\n"
               "time.sleep(600)")  # fmt: skip
     monkeypatch.setattr(module, "_WAIT_S", 2.0)
     said = []
     report = LiveReport(tmp_path, said.append)
     report.write()
-    assert wait_until(lambda: len(said) == 1, 30)
+    assert not wait_until(lambda: said, 3)
     report.close()
     assert said == [
         f"{tmp_path / REPORT} could not be written: it took longer than 2 s; training is not "
