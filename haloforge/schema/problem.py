@@ -3,7 +3,7 @@
 import ast
 from typing import Any, Literal, Self, get_args
 
-from pydantic import BaseModel, ConfigDict, Field, model_validator
+from pydantic import BaseModel, ConfigDict, Field, ValidationInfo, model_validator
 
 from haloforge.errors import UNPARSED
 from haloforge.languages import PROGRAM_LANGUAGES
@@ -42,6 +42,8 @@ PATCH_FIELDS = (
     "pass_to_pass",
 )
 """The fields of a problem that only judge `patch` reads."""
+ALREADY_CHECKED = object()
+"""A validation context that skips the slow check of every call's values."""
 
 
 class SyntaxValueError(ValueError):
@@ -355,7 +357,9 @@ class Problem(Row):
         return self
 
     @model_validator(mode="after")
-    def _check_calls(self) -> "Problem":
+    def _check_calls(self, info: ValidationInfo) -> "Problem":
+        if info.context is ALREADY_CHECKED:
+            return self
         if self.judge != "calls":
             if self.signature:
                 raise ValueError(

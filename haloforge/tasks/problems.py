@@ -4,7 +4,7 @@ A bundled set ships with haloforge.
 """
 
 from collections.abc import Callable, Collection, Iterable, Sequence
-from functools import lru_cache
+from functools import lru_cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple, Protocol, TypeVar
 
@@ -19,6 +19,7 @@ from haloforge.store.layout import INPUTS
 from haloforge.store.problems_table import PROBLEMS, readable_prompt_text, stored_problems
 from haloforge.store.storage import local_path
 from haloforge.tasks.bundled import STARTER, bundled_rows
+from haloforge.tasks.checked_files import Checked, checked_once, names_files
 from haloforge.tasks.forms.native import problem_in
 from haloforge.tasks.language_request import (
     DEFAULT_LANGUAGE,
@@ -31,7 +32,7 @@ from haloforge.tasks.language_request import (
 )
 from haloforge.tasks.parsing import as_name, parse_problem
 from haloforge.tasks.placeholders import PLACEHOLDER_REASON, has_placeholder_question
-from haloforge.tasks.reading_report import Notes, with_progress
+from haloforge.tasks.reading_report import Notes, say_once, with_progress
 from haloforge.tasks.readings import Reading
 from haloforge.tasks.sql.formatting import formatted_problems
 from haloforge.tasks.sql.settings import DEFAULT_SQL_SETTINGS, SqlSettings
@@ -105,9 +106,8 @@ def store_problems(run: Path, source: str, settings: "Settings") -> None:
     reading = Reading(source, settings.language, settings.resumes)
     if not reading.by_other_version():
         problems = _read_today(source, settings.language)
-        has_paths = any(each.project or each.database or each.environment for each in problems)
         rows = (problem.model_dump_json(exclude_unset=True) for problem in problems)
-        reading.store(run, rows, has_paths)
+        reading.store(run, rows, names_files(problems))
 
 
 def _read_today(source: str, language: str | None) -> tuple[Problem, ...]:
@@ -128,6 +128,13 @@ def _read(
         return tuple(
             with_default_language(problem, language or DEFAULT_LANGUAGE) for problem in bundled
         )
+    checked = checked_once(Path(source), language, partial(_check, source, language))
+    for line in checked.notes:
+        say_once(line)
+    return checked.problems
+
+
+def _check(source: str, language: str | None) -> Checked:
     notes = Notes(source)
     by_prompt: dict[tuple[str, str | None], Problem] = {}
     languages_by_id: dict[str, set[str | None]] = {}
@@ -151,8 +158,7 @@ def _read(
             notes.leave_out(
                 place, f"an earlier row has the same prompt and language{note_on_tests}"
             )
-    notes.tell(len(by_prompt))
-    return tuple(by_prompt.values())
+    return Checked(tuple(by_prompt.values()), notes.lines(len(by_prompt)))
 
 
 def _with_unique_id(problem: Problem, ids: dict[str, set[str | None]], place: str) -> Problem:

@@ -31,7 +31,11 @@ class Notes:
         self._first_places.setdefault(reason, place.rpartition(", ")[2])
 
     def tell(self, kept: int) -> None:
-        """Prints one line about ignored columns and one about left-out rows, if there are any.
+        for line in self.lines(kept):
+            say_once(line)
+
+    def lines(self, kept: int) -> list[str]:
+        """Returns one line about ignored columns and one about left-out rows, if there are any.
         `kept` is the number of usable rows. Raises InputError if it is 0."""
         phrases = []
         for reason, count in self._counts.most_common(_MAX_LISTED):
@@ -41,10 +45,11 @@ class Notes:
         reasons = "; ".join(phrases)
         if not kept:
             raise InputError(f"{self._source}: no row can be used: {reasons}")
-        if self.ignored:
-            say_once(ignored_line(self._source, self.ignored))
+        lines = [ignored_line(self._source, self.ignored)] if self.ignored else []
         if lost := self._counts.total():
-            say_once(f"{self._source}: left out {lost} of {plural(kept + lost, 'row')}: {reasons}")
+            total = plural(kept + lost, "row")
+            lines.append(f"{self._source}: left out {lost} of {total}: {reasons}")
+        return lines
 
 
 def with_progress(rows: Iterable[_T], name: str, total: int | None = None) -> Iterator[_T]:

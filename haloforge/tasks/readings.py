@@ -32,16 +32,16 @@ class Reading:
 
     def by_other_version(self) -> Path | None:
         """Returns the file in which another version has stored the rows, if there is one."""
-        stored = self._stored()
-        return stored if stored and f".{_reader_digest()}." not in stored.name else None
+        stored = self.stored()
+        return stored if stored and f".{reader_digest()}." not in stored.name else None
 
     def store(self, run: Path, rows: Iterable[str], has_paths: bool = False) -> None:
         """Writes `rows` to the folder `run`, unless they are stored already. Rows that hold
         absolute paths are valid only while the file stays in its folder."""
-        if Reading(str(self._path), self._options, [run, *self._runs])._stored():
+        if Reading(str(self._path), self._options, [run, *self._runs]).stored():
             return
         (run / INPUTS).mkdir(exist_ok=True)
-        name = f"{self._key(has_paths)}.{_reader_digest()}{_ENDING}"
+        name = f"{self._key(has_paths)}.{reader_digest()}{_ENDING}"
         with atomic_run_file(run / INPUTS / name) as file:
             # Each batch is a zstd frame of its own, because a stream would close the file.
             batch = bytearray()
@@ -52,7 +52,8 @@ class Reading:
                     batch.clear()
             file.write(pa.compress(batch, "zstd"))
 
-    def _stored(self) -> Path | None:
+    def stored(self) -> Path | None:
+        """Returns the file in which any version has stored the rows, if there is one."""
         levels = ("", "*/", "*/*/")
         patterns = [f"{level}{INPUTS}/*{_ENDING}" for level in levels]
         files = [file for run in self._runs for pattern in patterns for file in run.glob(pattern)]
@@ -72,5 +73,6 @@ def _content_digest(version: FileVersion) -> str:
 
 
 @cache
-def _reader_digest() -> str:
+def reader_digest() -> str:
+    """Returns a digest of the code that turns files into problems and conversations."""
     return source_digest("files", "languages", "schema", "tasks")

@@ -13,6 +13,7 @@ from dataclasses import replace
 from haloforge.errors import InfraError
 from haloforge.languages.language import Shortcut
 from haloforge.sandbox.base import BaseSandbox
+from haloforge.sandbox.box import Box
 from haloforge.sandbox.limits import BoxLimits
 from haloforge.sandbox.process import STDERR_CAP, RunResult
 
@@ -28,6 +29,7 @@ class CompileServer:
         self._shortcut = shortcut
         self._executable = executable
         self._connection: socket.socket | None = None
+        self._box: Box | None = None
         self._closing = ExitStack()
         self._failures = 0
 
@@ -66,7 +68,7 @@ class CompileServer:
         ours, theirs = socket.socketpair()
         self._closing.enter_context(ours)
         with theirs:
-            box = sandbox.start(
+            self._box = sandbox.start(
                 self._shortcut.compile,
                 {name: text.encode()},
                 b"",
@@ -74,7 +76,7 @@ class CompileServer:
                 self._executable,
                 streams=dict.fromkeys((0, 1), theirs.fileno()),
             )
-        self._closing.enter_context(box)
+        self._closing.enter_context(self._box)
         self._connection = ours
         return ours
 

@@ -39,7 +39,8 @@ class CallsJudge(ToolchainJudge):
         return judge_calls(answer, toolchain, problem, sandbox, settings)
 
     def language_fault(self, problem: Problem, language: str) -> str:
-        return _fault(problem, language)
+        # A problem's own language was checked when the problem was made.
+        return "" if language == problem.language else _fault(problem, language)
 
     def wanted(self, problem: Problem, language: str | None) -> Wanted:
         """Returns the hints for choosing among a completion's code blocks: the names that the

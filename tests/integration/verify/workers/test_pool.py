@@ -155,10 +155,9 @@ def test_without_room_on_any_node_judging_ends(tmp_path, monkeypatch):
 
 
 def test_a_node_without_the_toolchain_judges_nothing(session):
-    problem = ADD.model_copy(update={"language": "rust"})
-    settings = VerifySettings(verifier="gcc")
-    with pytest.raises(HaloforgeError, match="rust"):
-        next(judge_on(session, ["fn main() {}"], settings, problem))
+    needs_linter = {"extends": "python", "check": ["no-such-linter", "main.py"]}
+    with pytest.raises(HaloforgeError, match="python needs no-such-linter"):
+        next(judge_on(session, ["print(3)"], VerifySettings(languages=[needs_linter]), ADD))
 
 
 def test_a_resource_that_no_node_has_is_refused():
