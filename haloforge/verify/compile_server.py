@@ -66,8 +66,9 @@ class CompileServer:
         assert self._shortcut.server
         name, text = self._shortcut.server
         ours, theirs = socket.socketpair()
-        self._closing.enter_context(ours)
-        with theirs:
+        # Starting the first sandbox calls `close`, which must not find this socket yet.
+        with theirs, ExitStack() as opened:
+            opened.enter_context(ours)
             self._box = sandbox.start(
                 self._shortcut.compile,
                 {name: text.encode()},
@@ -76,7 +77,8 @@ class CompileServer:
                 self._executable,
                 streams=dict.fromkeys((0, 1), theirs.fileno()),
             )
-        self._closing.enter_context(self._box)
+            opened.enter_context(self._box)
+            self._closing = opened.pop_all()
         self._connection = ours
         return ours
 

@@ -49,7 +49,7 @@ class Sandbox(BaseSandbox):
 
     def close(self) -> None:
         super().close()
-        for server in self.compile_servers.values():
+        for server in [*self.compile_servers.values()]:
             server.close()
 
     def programs(self) -> tuple[str, ...]:

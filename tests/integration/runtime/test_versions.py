@@ -34,7 +34,7 @@ def test_an_older_package_on_a_node_is_refused(tmp_path, cluster):
     cluster.remove_node(same)
 
     (tmp_path / "sitecustomize.py").write_text(OLDER)
-    told = r"node \S+: torch 0\.0\.1 \(the driver has \S+\): install the same versions on all nodes"
+    told = r"node \S+: torch 0\.0\.1 \(the driver has \S+\); install the same versions on all nodes"
     with Session(settings) as session:
         cluster.add_node(num_cpus=1, resources={"boxes": 1}, env_vars={"PYTHONPATH": str(tmp_path)})
         with pytest.raises(ResourceError, match=told):

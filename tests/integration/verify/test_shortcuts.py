@@ -118,8 +118,10 @@ def test_an_ordinary_program_needs_no_usual_command(verifier, monkeypatch, langu
 @pytest.mark.parametrize(
     "body",
     [
-        'let sum: u64 = (0..std::env::args().count() as u64 * 4_000_000_000).sum(); println!("{}", sum.min(42));',
-        'fn down(n: u64) -> u64 { if n == 0 { 42 } else { down(n - 1) } } println!("{}", down(1 << 30));',
+        "let sum: u64 = (0..std::env::args().count() as u64 * 4_000_000_000).sum(); "
+        'println!("{}", sum.min(42));',
+        "fn down(n: u64) -> u64 { if n == 0 { 42 } else { down(n - 1) } } "
+        'println!("{}", down(1 << 30));',
     ],
     ids=["time", "stack"],
 )
