@@ -20,15 +20,14 @@ from tests.perf.measuring import checked_out
 from tests.support.builders.tiny import make_tiny_model
 from tests.support.isolation import isolated
 from tests.support.paths import ROOT
-from tests.support.runs import GOOD, jsonl
+from tests.support.runs import jsonl
 
 CYCLES, PROBLEMS, SAMPLES = 8, 64, 16
 
 
-def write_config(folder, prompts=None):
-    rows = [
-        GOOD | {"problem_id": f"p{n}", "prompt": f"Task {n}."} for n in range(PROBLEMS * CYCLES)
-    ]
+def write_config(folder):
+    task = {"answer_start": "```python\nx = "}  # This makes code of every completion.
+    rows = [task | {"prompt": f"Task {n}."} for n in range(PROBLEMS * CYCLES)]
     settings = {
         "model": str(make_tiny_model(folder / "base")),
         "language": "python",
@@ -36,7 +35,7 @@ def write_config(folder, prompts=None):
         "rollout": {"max_tokens": 1, "max_model_len": 1024, "policy_swap": "lora"},
         "train": {"workers": 1, "max_length": 1024},
         "raft": {
-            "prompts": str(prompts or jsonl(folder / "problems.jsonl", rows)),
+            "prompts": str(jsonl(folder / "problems.jsonl", rows)),
             "objective": "dr-grpo",
             "cycles": CYCLES,
             "problems_per_cycle": PROBLEMS,
