@@ -270,12 +270,15 @@ def _columns(row: TrainingRow, record: TokenRecord) -> dict[str, Any]:
 
 
 def _table(block: Any) -> pa.Table:
-    """Returns a block's table, and fetches it from Ray's object store if necessary."""
-    if isinstance(block, pa.Table):
-        return block
-    import ray  # Ray is imported late, so that `halo-forge doctor` can train without it.
+    return block if isinstance(block, pa.Table) else _fetched_block(block)
 
-    return ray.get(block)
+
+# Fetching takes far longer than reading a row. Few blocks are kept, so that Ray can spill the rest.
+@lru_cache(maxsize=8)
+def _fetched_block(reference: Any) -> pa.Table:
+    import ray
+
+    return ray.get(reference)
 
 
 def _examples_of(encoded: Sequence[tuple[_ChunkSummary, Any]]) -> Examples:

@@ -4,7 +4,7 @@ import contextlib
 import os
 import threading
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
@@ -18,11 +18,10 @@ from haloforge.verify.sandbox import PROJECT_SLOTS
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import ATTEMPTS, Verifier
 from haloforge.verify.workers.queue import Job, Result, Row, Work
+from haloforge.verify.workers.turns import Turns
 
 IN_FLIGHT = 8
 """The number of batches of samples that an actor holds at once, so that it never waits for more."""
-PATIENCE_S = 2.0
-"""If a sample takes longer than this, its actor starts the next sample alongside it."""
 
 
 class Assignment(NamedTuple):
@@ -46,7 +45,7 @@ class Batch(NamedTuple):
 
 
 class VerifierActor:
-    """Judges one sample at a time, but starts the next if that takes longer than `PATIENCE_S`.
+    """Judges samples in turns.
 
     The samples of a dead actor are sent again, so a sample that kills its verifier would block the
     run. A marker file therefore exists while a sample is judged. Once `ATTEMPTS` actors have died
@@ -61,11 +60,8 @@ class VerifierActor:
         self._marks.mkdir(exist_ok=True)
         self._verifiers: dict[str, Verifier] = {}
         self._starting = threading.Lock()
-        self._turn = threading.Semaphore()
-        self._counting = threading.Lock()
-        self._num_judging = 0
-        self._busy_s = 0.0
-        self._busy_since = 0.0
+        self._turns = Turns()
+        self._threads = ThreadPoolExecutor(IN_FLIGHT)
 
     def __repr__(self) -> str:
         return "Verifier(judging samples and episodes)"
@@ -77,11 +73,13 @@ class VerifierActor:
     def verify(self, assignment: Assignment, jobs: Sequence[Job]) -> Batch:
         seconds: list[float] = []
         run = partial(self._run, self._verifier(assignment), assignment.stage, seconds)
-        with ThreadPoolExecutor(IN_FLIGHT) as threads:
-            results = [*threads.map(run, jobs)]
+        # An episode comes alone, and must not wait for the threads that samples share.
+        results = [*(map if len(jobs) == 1 else self._threads.map)(run, jobs)]
         caches = [verifier.cache for verifier in [*self._verifiers.values()]]
         hits = sum(cache.hits for cache in caches if cache is not None)
-        return Batch(results, sum(seconds), Work(self._actor, os.getpid(), self._busy_s, hits))
+        return Batch(
+            results, sum(seconds), Work(self._actor, os.getpid(), self._turns.busy_s, hits)
+        )
 
     def _verifier(self, assignment: Assignment) -> Verifier:
         settings, custom_source, _ = assignment
@@ -111,7 +109,7 @@ class VerifierActor:
             return verifier.give_up(row, f"{num_deaths} verifiers died while they judged it")
         # Running a whole project's tests may need gigabytes, so only a few such runs may overlap.
         slot = PROJECT_SLOTS if verifier.problem_of(row).project else contextlib.nullcontext()
-        with slot, self._turn_of(suspect=num_deaths > 0):
+        with slot, self._turns.take(is_suspect=num_deaths > 0):
             began = time.monotonic()
             with mark.open("a") as file:
                 file.write("x")
@@ -120,38 +118,3 @@ class VerifierActor:
             mark.unlink()
             seconds.append(time.monotonic() - began)
         return verdict
-
-    @contextlib.contextmanager
-    def _turn_of(self, suspect: bool) -> Iterator[None]:
-        """Waits for a sample's turn to be judged. The turn ends with the `with` block, or after
-        `PATIENCE_S` seconds.
-
-        A `suspect` sample has already been running when an actor died. It keeps its turn until it
-        is finished, so that no other sample dies with it.
-        """
-        self._turn.acquire()
-        # The timer and this thread may both end the turn. Only the first of them gets this lock.
-        right_to_end = threading.Lock()
-
-        def end() -> None:
-            if right_to_end.acquire(blocking=False):
-                self._turn.release()
-
-        timer = threading.Timer(PATIENCE_S, end)
-        timer.daemon = True
-        if not suspect:
-            timer.start()
-        # The actor counts as busy while it judges at least one sample.
-        with self._counting:
-            if not self._num_judging:
-                self._busy_since = time.monotonic()
-            self._num_judging += 1
-        try:
-            yield
-        finally:
-            with self._counting:
-                self._num_judging -= 1
-                if not self._num_judging:
-                    self._busy_s += time.monotonic() - self._busy_since
-            timer.cancel()
-            end()

@@ -16,7 +16,7 @@ from haloforge.schema import Outcome, Problem, Test
 from haloforge.system.placement import Fleet
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.workers import actor_queue
-from haloforge.verify.workers.actor import PATIENCE_S
+from haloforge.verify.workers.turns import PATIENCE_S
 from tests.support.fakes.session import FakeSession
 from tests.support.fleets import judge, judge_on, scripted
 from tests.support.processes import wait_until
