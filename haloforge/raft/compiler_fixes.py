@@ -24,19 +24,20 @@ def find_fixes(session: Session, cycle: CycleFolder, unsolved: Sequence[Problem]
     already_fixed = fixed_samples(cycle, unsolved)
     problems = {each.problem_id: each for each in unsolved if each.problem_id not in already_fixed}
     untried = defaultdict[str, list[dict[str, Any]]](list)
-    for sample, verdict in read_judged(cycle.samples):
-        if verdict["outcome"] == Outcome.COMPILE_ERROR and sample["problem_id"] in problems:
-            untried[sample["problem_id"]].append(sample | {"verdict_to_fix": verdict})
+    for row in read_judged(cycle.samples):
+        name = row.sample["problem_id"]
+        if row.verdict["outcome"] == Outcome.COMPILE_ERROR and name in problems:
+            untried[name].append(row.sample | {"verdict_to_fix": row.verdict})
     for samples in untried.values():
         samples.sort(key=lambda sample: -sample["index"])
     title, verify = f"raft cycle {cycle.number}: the compiler's fixes", session.settings.verify
     with ShardWriter(cycle.samples, replaces=Outcome.COMPILE_ERROR) as shards:
         while wave := [samples.pop() for samples in untried.values() if samples]:
-            for sample, verdict in judge_each(session, title, verify, problems, wave, len(wave)):
-                task = Task(problems[sample["problem_id"]])
-                if verdict.get("fixed_code") and _completion(task, verdict["fixed_code"]):
-                    shards.add(sample | {"end_reason": None}, verdict)
-                    untried[sample["problem_id"]].clear()
+            for row in judge_each(session, title, verify, problems, wave, len(wave)):
+                name, code = row.sample["problem_id"], row.verdict.get("fixed_code")
+                if code and _completion(Task(problems[name]), code):
+                    shards.add(row.sample | {"end_reason": None}, row.verdict)
+                    untried[name].clear()
 
 
 def _completion(task: Task, code: str) -> str | None:

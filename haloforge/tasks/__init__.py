@@ -10,7 +10,8 @@ is a row's file and line, for error messages.
   `attachments.py`, `patches.py`, `repair.py` and `sql/`.
 - Rows to conversations: `conversations.py`, `turns.py`, `demonstrations.py`, `tools.py`
   and `hermes.py`.
-- Storing what a run read, so that later versions resume it: `readings.py`.
+- Storing what a run read, so that later versions resume it: `readings.py`. Checking a large
+  file only once: `checked_files.py`.
 - Conversations to tokens: `prompt_styles.py`, `chat.py`, `encoding.py`, `replies.py` and
   `tool_replies.py`.
 - Benchmarks: `benchmark_problems.py`, `sql_protocols.py`, `readiness.py`, `samples.py` and

@@ -10,7 +10,8 @@ Read `verifier.py` first, which turns a sample into a verdict, and then `kinds/b
   of a sandbox. `workspace/` keeps the files of an episode between its commands.
 - `rewards.py` turns an outcome into a reward, and `cache.py` caches judgements.
 - `converted_calls.py` adjusts the tests that were generated from a data set's list of calls.
-- `go_library.py` compiles Go's standard library once, for single programs.
+- `go_library.py` compiles Go's standard library once, and `compile_server.py` keeps javac running.
+- `time_limits.py` ends the endless loops of training samples early.
 - `compiler_fixes.py` lets the compiler repair a program, so that RAFT can learn from it.
 - `workers/` runs many verifiers at once, and `settings.py` configures them.
 """

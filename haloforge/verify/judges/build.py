@@ -63,7 +63,7 @@ class Build(ExitStack):
         """Runs the program, which must have compiled, in a new sandbox."""
 
         def run(limits: BoxLimits) -> RunResult:
-            all_files = {self._toolchain.program: self._program, **files}
+            all_files: dict[str, bytes | int] = {self._toolchain.program: self._program, **files}
             executable = self._toolchain.executable
             return self._sandbox.run(command, all_files, stdin, limits, executable, into_file)
 
