@@ -156,3 +156,8 @@ def test_a_program_that_the_compiler_can_fix_is_trained_on(tmp_path, finished, s
     [record] = json.loads((tmp_path / "run" / STATISTICS).read_text())
     assert (record["selection"]["pass_rate"], record["selection"]["taught"]) == (0, 1)
     assert "[at as usize]" in trained(tmp_path, 1)["p1"]["completion"]
+    fixed = [
+        row.sample for row in read_judged(tmp_path / "run/cycle_1") if row.verdict["fixed_code"]
+    ]
+    assert [(sample["problem_id"], sample["index"]) for sample in fixed] == [("p1", 0)]
+    assert 0 <= record["rollouts"]["waited_for_verdicts"] <= 1 and record["rollouts"]["verifying_s"]
