@@ -121,7 +121,6 @@ def read_rows(files: Sequence[str]) -> "Dataset":
     # The options are set for this data set only, because other data sets in this process need not
     # keep their order.
     names.context.execution_options.preserve_order = True
-    names.context.raise_original_map_exception = True  # Otherwise only its text arrives.
     names.context.target_max_block_size = BLOCK_BYTES
     # By default, Ray Data lets a blocked reader emit a block every ten seconds, even if there is no
     # memory for it. A slow stage consumes blocks more slowly than that, so they would pile up until

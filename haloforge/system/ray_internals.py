@@ -157,6 +157,7 @@ def blocks_of(dataset: Any) -> Iterator[Any]:
     """
     import ray
 
+    dataset.context.raise_original_map_exception = True  # Otherwise only its text arrives.
     for bundle in dataset.iter_internal_ref_bundles():
         for block in bundle.blocks:
             if (table := ray.get(block.ref)).num_rows:

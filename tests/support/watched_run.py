@@ -12,6 +12,7 @@ import time
 from itertools import cycle
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import ray
 
@@ -20,7 +21,7 @@ from haloforge.errors import HaloforgeError
 from haloforge.model.policy import Policy
 from haloforge.raft.cycle import raft
 from haloforge.rollout.engine import Prompt
-from haloforge.rollout.pool import name_of
+from haloforge.rollout.pool import EnginePool, name_of
 from haloforge.runtime.session import Session
 from haloforge.stages.sft import sft
 from haloforge.train.objectives import RaftPlusPlus
@@ -81,18 +82,16 @@ class AnsweringEngine(SleepingEngine):
         return {**answer, "completion": next(self._answers), "policy": policy.digest}
 
 
-class WatchedSession(Session):
-    """With such engines."""
-
-    def _start_engines(self, policy):
-        actor = ray.remote(AnsweringEngine)
-        options = {"num_cpus": 0, "max_concurrency": 100, "max_restarts": 1}
-        engines = [
-            actor.options(name=name_of(rank), **options).remote(mortal=rank == 0)
-            for rank in range(ENGINES)
-        ]
-        self._pool_base = policy.base
-        return pool_of(engines)
+def start_engines(spec, placement):
+    actor = ray.remote(AnsweringEngine)
+    options = {"num_cpus": 0, "max_concurrency": 100, "max_restarts": 1}
+    engines = [
+        actor.options(name=name_of(rank), **options).remote(mortal=rank == 0)
+        for rank in range(ENGINES)
+    ]
+    pool = pool_of(engines)
+    pool.spec = spec
+    return pool
 
 
 def settings_of(model, folder):
@@ -143,7 +142,7 @@ def clipped_step(session, policy, target):
 def main(model, folder):
     """Does the run in `folder / "run"`."""
     settings, run = settings_of(model, folder), folder / "run"
-    with WatchedSession(settings) as session:
+    with patch.object(EnginePool, "start", start_engines), Session(settings) as session:
         session.observer.enter(run, "pipeline", settings.model_dump(mode="json"))
         session.observer.stage("sft")
         tuned = sft(session, session.policy(None), run / "sft")

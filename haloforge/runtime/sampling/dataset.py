@@ -65,7 +65,7 @@ class Block(NamedTuple):
     verdicts: list[Row]
     work: list[Work]
     error: HaloforgeError | None = None
-    """The error that ended the task. If it were raised, Ray Data would keep only its text."""
+    """The error that ended the task. It comes with the last samples, so that none is lost."""
 
 
 @dataclass(frozen=True)

@@ -143,7 +143,7 @@ def test_what_a_run_came_to_stays_until_the_next(watched):
 
 def test_tasks_have_names_that_say_what_they_do(watched):
     names = watched.prometheus.ask("label/Name/values", {"match[]": "ray_tasks"})
-    assert {"select cycle 1", "MapBatches(sample)"} <= set(names)
+    assert {"select cycle 1", "MapBatches(sample_and_verify)"} <= set(names)
 
 
 def test_rules_are_understood(watched):

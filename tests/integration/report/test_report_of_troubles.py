@@ -89,19 +89,18 @@ def run(tmp_path_factory):
     flags = {"raft.prompts": str(problems), "raft.samples_per_prompt": 8, "raft.cycles": 2}
     flags["raft.reward_threshold"] = 0.5  # or a policy that solves nothing any more ends the run
     settings = load_settings(None, {**flags, "observe.every_s": 1, "verify.cache": False})
-    report = Report()
     from transformers import AutoTokenizer
 
+    report = Report()
+    observer = Observer(settings.observe, report)
     session = FakeSession(
         settings=settings,
+        observer=observer,
         report=report,
         outages=OutageWatch(report, has_engine=lambda: True),
         fleet=Fleet(1, 2, 0.5),
-        first_token_at=lambda policy: None,
-        check_memory=lambda policy, *parts: None,
         tokenizer=lambda base: AutoTokenizer.from_pretrained(base.path),
     )
-    observer = session.observer = Observer(settings.observe, report)  # the newest has the log
 
     def engines(policy):
         pool.policy = policy
