@@ -136,7 +136,7 @@ def test_cpu_time_is_bounded_apart_from_the_wall_clock(box):
 
 
 def test_the_kernels_own_limit_of_cpu_time_is_a_time_out(box, monkeypatch):
-    monkeypatch.setattr("haloforge.sandbox.box.CHECK_EVERY_S", 600)
+    monkeypatch.setattr("haloforge.sandbox.box.Box._check_other_limits", lambda box: None)
     endless = boxed(box, "while True: pass", replace(LIMITS, cpu_s=0.5, wall_s=600))
     assert endless.signal == signal.SIGKILL, "it was the host that ended it"
     assert endless.timed_out

@@ -1,5 +1,6 @@
 """Tests as calls in every language: values arrive unchanged, and no trick earns a reward."""
 
+import os
 from random import Random
 
 import pytest
@@ -205,7 +206,9 @@ def test_no_sandbox_gets_an_expected_value(language, monkeypatch):
     start = Sandbox.start
 
     def watched(sandbox, argv, files, stdin, *arguments, **options):
-        given.extend([str(argv).encode(), *files.values(), stdin, str(options).encode()])
+        given.extend([str(argv).encode(), stdin, str(options).encode()])
+        for file in files.values():  # A number is the descriptor of a file in memory.
+            given.append(os.pread(file, 2**28, 0) if isinstance(file, int) else file)
         return start(sandbox, argv, files, stdin, *arguments, **options)
 
     twice(language, returning("n", language))  # the first verdict also tries the toolchain

@@ -156,8 +156,9 @@ def test_without_room_on_any_node_judging_ends(tmp_path, monkeypatch):
 
 def test_a_node_without_the_toolchain_judges_nothing(session):
     needs_linter = {"extends": "python", "check": ["no-such-linter", "main.py"]}
+    problem = ADD.model_copy(update={"language": "python"})
     with pytest.raises(HaloforgeError, match="python needs no-such-linter"):
-        next(judge_on(session, ["print(3)"], VerifySettings(languages=[needs_linter]), ADD))
+        next(judge_on(session, ["print(3)"], VerifySettings(languages=[needs_linter]), problem))
 
 
 def test_a_resource_that_no_node_has_is_refused():
