@@ -1,8 +1,7 @@
 """Itemised estimates of the GPU memory of an engine (`engine_gpu`) and a trainer (`trainer_gpu`).
 
 Weights, the KV cache, gradients and optimizer states are computed exactly, and the other items are
-estimated. Nothing here has been checked on a real GPU, because none was available. The constants
-for the overhead of libraries are conservative guesses.
+estimated. The constants for the overhead of libraries are conservative guesses.
 
 If an engine and a trainer share a GPU and do not both fit, they take turns: the engine "sleeps"
 during training, and the trainer "rests" during sampling, each with its weights off the GPU. The

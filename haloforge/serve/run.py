@@ -116,7 +116,7 @@ def _start(
     """Deploys the application, and waits until all its replicas are running."""
     replicas = settings.serve.min_replicas
     bases = ", ".join(catalogue.bases())
-    report.say(f"engines: starting {replicas} on {bases} (up to two minutes) ...")
+    report.say(f"engines: starting {replicas} on {bases} (up to three minutes) ...")
     start = last_report = time.monotonic()
     try:
         target = serve.RunTarget(app, name=APPLICATION)

@@ -240,7 +240,7 @@ class Engines:
         if rollout.dtype != settings.rollout.dtype and settings.ray.check_memory:
             room.nodes.check_memory(place, policy, ["engines"], rollout)
         self._report.say(
-            f"engines: starting {place.engines} on {policy.base.name} (up to two minutes) ..."
+            f"engines: starting {place.engines} on {policy.base.name} (up to three minutes) ..."
         )
         rank = 0
         layers = None
