@@ -10,6 +10,7 @@ held-out problems, and an optional control, which continues SFT for as long as R
 took.
 """
 
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from math import ceil, exp
 from pathlib import Path
@@ -86,15 +87,19 @@ def rates_of(settings: Settings, measured: Path | None) -> Rates:
     return Rates(
         engine=plan.engine_tokens_per_s or run_rates.get("engine"),
         trainer=plan.trainer_tokens_per_s or run_rates.get("trainer"),
-        programs=plan.programs_per_s
-        or run_rates.get("programs")
-        or usual_verdict_rate(training_problems(settings).problems),
+        programs=plan.programs_per_s or run_rates.get("programs") or _usual_programs(settings),
         answer_tokens=plan.answer_tokens or run_rates.get("answer") or max_tokens,
         kept=run_rates.get("kept"),
         turns=settings.rollout.max_turns,
         source=str(measured) if measured else None,
         gpu=gpu,
     )
+
+
+def _usual_programs(settings: Settings) -> float | None:
+    with suppress(InputError):  # The problems may exist only on the machine that will do the run.
+        return usual_verdict_rate(training_problems(settings).problems)
+    return None
 
 
 def _benchmark_samples(settings: Settings) -> int:

@@ -15,6 +15,7 @@ from haloforge.schema import Problem
 from haloforge.store.layout import CONFIG, ENVIRONMENT, LOGS, STATISTICS
 from haloforge.store.run import read_record
 from haloforge.system.placement import Cluster
+from haloforge.tasks.task import Task
 
 _ASSUMED_CPUS = 1024  # This CPU count is assumed for a run that did not record its hardware.
 # These are rounded down from `python -m tests.perf.verdict_cost` on one core of an EPYC.
@@ -68,7 +69,7 @@ def usual_verdict_rate(problems: Sequence[Problem]) -> float | None:
     for problem in problems:
         if problem.test_command or problem.language not in _VERDICTS_PER_CPU_S:
             return None
-        runs = len(problem.tests) if problem.judge == "stdio" else 1
+        runs = len(problem.tests) if Task(problem).judge.has_stdio_tests else 1
         seconds += 1 / _VERDICTS_PER_CPU_S[problem.language] + (runs - 1) * _RUN_S
     return len(problems) / seconds if problems else None
 

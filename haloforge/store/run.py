@@ -22,7 +22,16 @@ from pydantic import BaseModel
 from haloforge.errors import ChangedDataError, InfraError, InputError
 from haloforge.schema import digest, sample_id
 from haloforge.store.atomic import replacing
-from haloforge.store.layout import CONFIG, CORRUPT, IDENTITY, LOGS, SAMPLES, TENSORBOARD, RunFolder
+from haloforge.store.layout import (
+    CONFIG,
+    CORRUPT,
+    IDENTITY,
+    INPUTS,
+    LOGS,
+    SAMPLES,
+    TENSORBOARD,
+    RunFolder,
+)
 from haloforge.store.lock import require_run_folder_present
 from haloforge.store.outputs import claim
 from haloforge.store.reader import read_batches
@@ -144,7 +153,7 @@ def _belongs_to_run(run_id: str, folder: Path) -> bool:
     """Returns whether the samples in `folder` belong to the run `run_id`.
 
     This can be checked because sample ids are derived from the run id. If there are no samples,
-    returns whether the run has produced nothing: its subfolders hold no files except logs.
+    returns whether the run has produced nothing: its subfolders hold only inputs and logs.
     """
     sample_folders = [folder, *(cycle.samples for cycle in RunFolder(folder).cycles())]
     shards = (path for each in sample_folders for path in (each / SAMPLES).glob("*.parquet"))
@@ -158,7 +167,7 @@ def _belongs_to_run(run_id: str, folder: Path) -> bool:
     return not any(
         path.is_file()
         for path in folder.glob("*/**/*")
-        if path.relative_to(folder).parts[0] not in (LOGS, TENSORBOARD)
+        if path.relative_to(folder).parts[0] not in (INPUTS, LOGS, TENSORBOARD)
     )
 
 

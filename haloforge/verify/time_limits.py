@@ -14,6 +14,7 @@ from haloforge.schema import Outcome, Problem
 from haloforge.verify import toolchains
 from haloforge.verify.extraction.extract import Extracted
 from haloforge.verify.judges import Judgement
+from haloforge.verify.kinds import JUDGES
 from haloforge.verify.settings import VerifySettings
 
 MARGIN = 20
@@ -23,7 +24,6 @@ MIN_CPU_S = {
     **dict.fromkeys(("java", "csharp", "javascript", "typescript"), 1.0),
 }
 """The CPU time that every program gets. It is far above the start of the language's runtime."""
-_JUDGES = ("calls", "function", "program", "pytest", "stdio")
 _PYTHON_IMPORT = re.compile(r"\b(?:from[ \t]+(\w+)[\w. \t]*import|import[ \t]+([\w., \t]+))")
 
 Judged = tuple[str, Judgement]
@@ -60,7 +60,7 @@ class ReferenceLimits:
         code = f"{problem.prelude or ''}\n{program.code}"
         if has_own_limit or has_libraries or (language == "python" and _imports_packages(code)):
             return False
-        return problem.judge in _JUDGES and problem.has_tests
+        return problem.has_tests and not JUDGES[problem.judge].has_files
 
     def _within(
         self, run: Run, cpu_s: float, program: Extracted, problem: Problem

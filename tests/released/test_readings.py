@@ -40,7 +40,7 @@ def upgrade(monkeypatch):
         raise InputError("refused today")
 
     def later():
-        monkeypatch.setattr(readings, "_reader_digest", lambda: "later")
+        monkeypatch.setattr(readings, "reader_digest", lambda: "later")
         monkeypatch.setattr(problems, "_read", refuse)
         monkeypatch.setattr(sft, "_read", refuse)
 

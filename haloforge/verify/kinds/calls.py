@@ -5,6 +5,7 @@ function.
 """
 
 from haloforge.languages.calls import HARNESSES, harness_for
+from haloforge.languages.calls.harness import Harness
 from haloforge.languages.calls.signature import parse_signature
 from haloforge.schema import Outcome, Problem
 from haloforge.verify.extraction.extract import PROGRAM, Extracted, Wanted, extract
@@ -39,8 +40,7 @@ class CallsJudge(ToolchainJudge):
         return judge_calls(answer, toolchain, problem, sandbox, settings)
 
     def language_fault(self, problem: Problem, language: str) -> str:
-        # A problem's own language was checked when the problem was made.
-        return "" if language == problem.language else _fault(problem, language)
+        return _fault(problem, language)
 
     def wanted(self, problem: Problem, language: str | None) -> Wanted:
         """Returns the hints for choosing among a completion's code blocks: the names that the
@@ -68,4 +68,6 @@ def _fault(problem: Problem, language: str) -> str:
         harness = harness_for(language)
     except ValueError as error:
         return str(error)
-    return harness.unsupported_reason(parse_signature(problem.signature or ""), problem.calls())
+    # Parsing the calls is slow, and most languages can hold every integer that a problem allows.
+    calls = problem.calls() if harness.max_integer < Harness.max_integer else ()
+    return harness.unsupported_reason(parse_signature(problem.signature or ""), calls)

@@ -338,7 +338,13 @@ def test_rates_of_a_measured_run(tmp_path):
     hardware = {"ray_cpus": 32.0, "ray_gpus": 4.0}
     (run / "logs" / "environment.json").write_text(json.dumps({"hardware": hardware}))
     assert rates_of(settings(), run).engine == 25
-    assert rates_of(settings(), None) == Rates(None, None, None, 1024)
+    assert rates_of(settings("raft.prompts=missing.jsonl"), None) == Rates(None, None, None, 1024)
+    in_cpp, in_python = (rates_of(settings(f"language={name}"), None) for name in ("cpp", "python"))
+    assert 0 < in_cpp.programs < in_python.programs
+    records = json.loads((run / "raft_statistics.json").read_text())
+    records[0]["rollouts"] = {"verifying_s": records[0]["selection"]["samples"] / 8}
+    (run / "raft_statistics.json").write_text(json.dumps(records))
+    assert rates_of(settings(), run).programs == 8
 
 
 @pytest.mark.parametrize("content", [None, "[]", "[{}]", "{"])

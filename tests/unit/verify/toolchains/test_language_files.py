@@ -76,7 +76,7 @@ def test_flags_and_a_check_apply_only_with_their_file(outcome):
 
 
 def test_a_missing_toolchain_is_one_line(outcome):
-    with pytest.raises(ResourceError, match=r"^perl needs perl9: install it"):
+    with pytest.raises(ResourceError, match=r"^perl needs perl9; install it"):
         outcome(PERL.replace("[perl, main", "[perl9, main"), SUM)
 
 
