@@ -17,6 +17,7 @@ from pathlib import Path
 from statistics import NormalDist
 
 from haloforge.config import Settings
+from haloforge.errors import InputError
 from haloforge.plan.rates import Rates, measured_rates, rates_of_proof, usual_verdict_rate
 from haloforge.rollout.budget import read_budget
 from haloforge.rollout.settings import sampling_of

@@ -174,7 +174,7 @@ def test_a_pipeline_tells_before_and_after(tmp_path):
         (folder / "results.json").write_text(found.model_dump_json())
     (tmp_path / "seconds.json").write_text(json.dumps({"sft": 75.0, "raft": 4000.5}))
     page, warnings = warned(tmp_path)
-    for told in ("2.0% [", "38.0% [", "+36.0 [", "12.5%", "1 min 15 s", "1 h 06 min", "Before and"):
+    for told in ("2.0% [", "38.0% [", "+36.0 [", "12.5%", "1 min 15 s", "1 h 6 min", "Before and"):
         assert told in page
     assert 'class="sure"' in page
     assert "<b>mine" not in page
