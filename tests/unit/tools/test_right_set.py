@@ -222,5 +222,5 @@ def test_what_a_node_holds_is_told_by_its_raylets_family(monkeypatch):
     monkeypatch.setattr(module, "_command_lines", lambda pid: [(pid, line) for line in lines])
     node = SimpleNamespace(all_processes={"raylet": [SimpleNamespace(process=psutil.Process())]})
     assert module.parts_on(node) == ()
-    lines += ["ray::MapWorker(MapBatches(verify))", "ray::EngineActor.step"]
+    lines += ["ray::VerifierActor.verify", "ray::EngineActor.step"]
     assert module.parts_on(node) == ("engine", "verifier")
