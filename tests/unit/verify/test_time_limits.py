@@ -91,3 +91,23 @@ def test_a_loop_runs_briefly_and_once_in_a_cycle_but_in_full_in_a_benchmark(tmp_
     assert limits_of(1, "a") == []
     assert limits_of(2, "a") and limits_of(1, "b")
     assert limits_of(0, "a") == limits_of(0, "a") == [float("inf")]
+
+
+BURN = "import time\nend = time.process_time() + 0.6\nwhile time.process_time() < end: pass\n"
+
+
+@pytest.mark.parametrize(
+    ("judge", "tests"),
+    [
+        ("function", f"{BURN}assert same(1) == 1"),
+        ("function", f"assert same(1) == 1\n{BURN}assert same(2) == 2"),
+        ("pytest", f"from solution import same\n{BURN}def test_it(): assert same(1) == 1"),
+    ],
+    ids=["before", "between", "pytest"],
+)
+def test_slow_tests_fail_no_right_answer(judge, tests):
+    fields = {"language": "python", "judge": judge, "reference": {"python": RIGHT}}
+    problem = Problem(problem_id="p", prompt="?", test_code=tests, **fields)
+    sample = {"sample_id": "s", "problem_id": "p", "code": f"{RIGHT} + 0", "cycle": 1}
+    with closing(Verifier(VerifySettings(cache=False), {"p": problem})) as verifier:
+        assert verifier.verify(sample)["outcome"] == "passed"
