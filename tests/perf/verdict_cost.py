@@ -1,6 +1,6 @@
 """Seconds for a verdict on one core, without the cache, against another checkout and plain builds.
 
-python -m tests.perf.verdict_cost CHECKOUT FILE [COUNT]
+python -m tests.perf.verdict_cost CHECKOUT FILE [COUNT] [--path FOLDER_OF_COMPILERS]
 
 FILE is an input of `halo-forge verify`, such as those of `published_completions.py`. The sides
 take turns. `plain` compiles and runs the same programs without a sandbox, with the commands of
@@ -32,7 +32,7 @@ VERIFIER = """
 import json, sys
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.verifier import Verifier
-verifier = Verifier(VerifySettings(cache=False), {})
+verifier = Verifier(VerifySettings(cache=False, path=sys.argv[1] or None), {})
 for line in sys.stdin:
     verdict = verifier.verify(json.loads(line))
     print(json.dumps([verdict[name] for name in ("outcome", "reward", "diagnostics")]), flush=True)
@@ -46,11 +46,11 @@ PLAIN = {
 PLAIN_EVERY = 10  # Plain builds of C++ take seconds, so they get only a part of the samples.
 
 
-def verifier_in(checkout):
+def verifier_in(checkout, path):
     variables = os.environ | {"PYTHONPATH": str(checkout)}
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
     process = subprocess.Popen(
-        [sys.executable, "-c", VERIFIER], cwd=checkout, env=variables, **pipes
+        [sys.executable, "-c", VERIFIER, path], cwd=checkout, env=variables, **pipes
     )
 
     def verify(sample):
@@ -60,7 +60,7 @@ def verifier_in(checkout):
     return verify
 
 
-def plain_seconds(sample):
+def plain_seconds(sample, path):
     problem = Problem.model_validate_json(sample["problem"])
     language, signature = problem.language, parse_signature(problem.signature)
     program = program_of(sample, problem, "auto", False)
@@ -72,7 +72,8 @@ def plain_seconds(sample):
         Path(folder, LANGUAGES[language].source).write_text(harness.program(solution))
         Path(folder, ARGUMENTS_FILE).write_bytes(encode_arguments(problem.calls(), signature))
         began = time.monotonic()
-        subprocess.run(PLAIN[language], shell=True, cwd=folder, capture_output=True)
+        variables = os.environ | {"PATH": f"{path or '/usr/local/bin'}:/usr/bin:/bin"}
+        subprocess.run(PLAIN[language], shell=True, cwd=folder, env=variables, capture_output=True)
         return time.monotonic() - began
 
 
@@ -81,10 +82,14 @@ def main():
     parser.add_argument("checkout", type=Path)
     parser.add_argument("file", type=Path)
     parser.add_argument("count", type=int, nargs="?")
+    parser.add_argument("--path", default="")
     options = parser.parse_args()
     use_one_core()
     samples = spread([*read_samples(options.file, None)], options.count)
-    sides = {"ours": verifier_in(ROOT), "reference": verifier_in(options.checkout)}
+    sides = {
+        "ours": verifier_in(ROOT, options.path),
+        "reference": verifier_in(options.checkout, options.path),
+    }
     for verify in sides.values():  # The first verdict checks the toolchain, and builds its caches.
         verify(samples[0])
     rows, outcomes, num_different = [], Counter(), 0
@@ -99,7 +104,7 @@ def main():
             num_different += 1
             print(sample["problem_id"], verdicts, flush=True)
         if number % PLAIN_EVERY == 0:
-            seconds["plain"] = plain_seconds(sample)
+            seconds["plain"] = plain_seconds(sample, options.path)
         rows.append(seconds | {"ends": verdicts["ours"][0] != "timeout"})
 
     def ratio(name, rows):
