@@ -18,7 +18,7 @@ from haloforge.system.placement import Cluster
 from haloforge.tasks.task import Task
 
 _ASSUMED_CPUS = 1024  # This CPU count is assumed for a run that did not record its hardware.
-# These are rounded down from `python -m tests.perf.verdict_cost` on one core of an EPYC.
+# These are rounded down from `python -m tests.perf.verdict_cost` on one core of a recent EPYC.
 _VERDICTS_PER_CPU_S = {"python": 100, "rust": 10, "cpp": 6, "go": 14, "java": 14}
 _RUN_S = 0.005  # Each further test of a program's output needs a sandbox of its own.
 
