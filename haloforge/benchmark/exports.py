@@ -87,7 +87,7 @@ def export_for_harness(
             prompt = problem.prefix or ""
             # A language may have several names in MultiPL-E. The last is the one inside its rows,
             # such as `go_test.go`.
-            language = LANGUAGES[problem.language or ""].multipl_e[-1]
+            language = LANGUAGES[problem.language or ""].multipl_e_names[-1]
             row = {
                 "name": name,
                 **{key: sampling.get(key) for key in ("temperature", "top_p", "max_tokens")},

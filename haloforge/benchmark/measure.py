@@ -39,7 +39,7 @@ from haloforge.console.names import at_fault, plural, seen_in_training
 from haloforge.console.progress import Report
 from haloforge.episodes.kinds import with_episode_prompt
 from haloforge.errors import InputError
-from haloforge.model.bases import BUNDLED, BUNDLED_HUB_ID
+from haloforge.model.bases import BUNDLED_HUB_ID, CPU_DEFAULT_MODEL
 from haloforge.model.card import add_results
 from haloforge.model.policy import Policy
 from haloforge.model.probe import stored_check
@@ -72,7 +72,7 @@ from haloforge.tasks.benchmark_problems import (
     problems_to_measure,
     with_protocol,
 )
-from haloforge.tasks.keys import known_by, question_of
+from haloforge.tasks.keys import known_by, question_key
 from haloforge.tasks.problems import prompts_digest, store_problems, with_notes_as_stored
 from haloforge.tasks.prompt_styles import EvalPlusStyle, PromptStyle
 from haloforge.tasks.suites.protocol import HALOFORGE_PROTOCOL, OFFICIAL
@@ -86,19 +86,20 @@ def benchmark(
     fresh: bool = False,
     settings: Settings | None = None,
     on_card: bool = True,
-    like: Path | None = None,
+    compared_with: Path | None = None,
 ) -> Result:
     """Measures `policy` on `benchmark.prompts`, and writes the samples and `results.json` to
     `output`.
 
     `settings` overrides the session's settings. If `on_card` is true, the result is added to the
-    model card. `like` is the folder of a benchmark that this one will be compared with, and the
-    problems are read as they were there. Raises InputError if `output` holds another run, and
-    passes on the errors of `generate_and_judge`.
+    model card. The problems are read as they were in the benchmark folder `compared_with`. Raises
+    InputError if `output` holds another run, and passes on the errors of `generate_and_judge`.
     """
     settings = (settings or session.settings).model_copy(update={"model": policy.name})
     settings = with_protocol(settings if fresh else with_original_defaults(settings, output))
-    begun = [] if fresh else [run for run in (output, like) if run and stored_identity(run)]
+    begun = (
+        [] if fresh else [run for run in (output, compared_with) if run and stored_identity(run)]
+    )
     settings = settings.resuming(*begun)
     is_served = isinstance(policy, ServedPolicy)
     is_chat = is_served or session.chats_with(policy)
@@ -281,7 +282,7 @@ def _trained_problems(settings: Settings, policy: Policy, problems: Sequence[Pro
         keys = known_by(problem)
         if rollout.max_turns > 1:
             # SFT on episodes has seen the problems together with the tool's instructions.
-            keys.append(question_of(with_episode_prompt(problem, rollout)))
+            keys.append(question_key(with_episode_prompt(problem, rollout)))
         ids += [problem.problem_id] * len(keys)
         digests += keys
     return [*dict.fromkeys(compress(ids, np.isin(np.array(digests, np.uint64), known)))]
@@ -366,7 +367,7 @@ def benchmark_all(
     begun = next((folder for folder in folders.values() if stored_identity(folder)), None)
     session.engines.expect(policies)
     results = {
-        name: benchmark(session, named[name], folders[name], fresh, settings, like=begun)
+        name: benchmark(session, named[name], folders[name], fresh, settings, compared_with=begun)
         for name in order
     }
     return on_common_problems({name: results[name] for name in folders})
@@ -420,8 +421,7 @@ def suites_output(policy: Policy) -> Path:
 def _output_of(policy: Policy, sibling_suffix: str, shared_suffix: str) -> Path:
     """Returns a policy's default folder for results. `sibling_suffix` ends the name of a folder
     next to the model, and `shared_suffix` that of a folder in `models/benchmark`."""
-    # `BUNDLED` is the short name of the default small model, whose folder uses its hub id.
-    name = BUNDLED_HUB_ID if policy.name == BUNDLED else policy.base.public_id
+    name = BUNDLED_HUB_ID if policy.name == CPU_DEFAULT_MODEL else policy.base.public_id
     model = policy.adapter or policy.folder
     if model:
         folder = model.with_name(model.name + sibling_suffix)

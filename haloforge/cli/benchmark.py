@@ -368,7 +368,7 @@ def compare_command(
     if outputs is None:
         click.echo(text)
     else:
-        with outputs.making() as [file]:
+        with outputs.temporary_paths() as [file]:
             write_lines(file, [text])
         show(as_json, lambda: {"output": output}, lambda: f"Comparison: {output}")
 

@@ -102,9 +102,6 @@ def generate_command(
     Example:
         halo-forge data generate --topic rust_async --backend ollama --output rust.jsonl
     """
-    # `shared_options` adds --config, --set, --address and --fresh, which starts over. Each
-    # `setting` adds a flag for one setting, such as --in-flight. A `*_tree` function builds the
-    # result that `show` prints with --json, and `show` otherwise prints its last argument's text.
     from haloforge.cli.render.data_trees import cost_tree, generated_tree, listing_tree
     from haloforge.data.generate import generate as command
     from haloforge.data.generate.generate import cost_line

@@ -174,11 +174,11 @@ def mine_command(
     to_stderr(f"Reading {source} ...")
     from haloforge.data.mine.mine import mine
     from haloforge.data.mine.miner import Choices
-    from haloforge.model.bases import BUNDLED
+    from haloforge.model.bases import CPU_DEFAULT_MODEL
     from haloforge.model.policy import resolve_policy
 
-    # `BUNDLED` names the default small model, smollm2-135m. Only its tokenizer is used.
-    tokenizer = resolve_policy(settings.model or BUNDLED).base.tokenizer()
+    # Only its tokenizer is used.
+    tokenizer = resolve_policy(settings.model or CPU_DEFAULT_MODEL).base.tokenizer()
 
     def count_tokens(text: str) -> int:
         return len(tokenizer.encode(text, add_special_tokens=False, verbose=False))

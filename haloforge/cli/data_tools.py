@@ -104,17 +104,17 @@ def show_command(file: str, rows: int, as_json: bool, **options: Any) -> None:
     from haloforge.data.show import show as look_at
     from haloforge.errors import ResourceError
     from haloforge.files.streams import list_files
-    from haloforge.model.bases import BUNDLED, Base
+    from haloforge.model.bases import CPU_DEFAULT_MODEL, Base
     from haloforge.model.policy import resolve_policy
 
     files = list_files(file)
     to_stderr(f"Reading {file} ...")
     with data_processing_report(settings, files) as report:
-        # The model is needed only for its tokenizer. If the default model, BUNDLED, cannot be
+        # The model is needed only for its tokenizer. If the default model cannot be
         # fetched, lengths are counted in characters.
         base: Base | None = None
         try:
-            base = resolve_policy(settings.model or BUNDLED).base
+            base = resolve_policy(settings.model or CPU_DEFAULT_MODEL).base
         except ResourceError as error:
             if settings.model is not None:
                 raise

@@ -114,7 +114,6 @@ def job_of(stage: str, arguments: tuple[str, ...]) -> "tuple[Job, Settings]":
     projects = tuple(path for path in files if path in may_be_projects and path.is_dir())
     keep = _INSTALLED_FROM if stage == "env" else options.get("keep", ())
     server = settings.ray.address or ""
-    # `redacted` changes an address only if it has a secret, which must not be uploaded.
     if options.get("config") in files and redacted(server) != server:
         raise InputError(
             f"{options['config']}: ray.address holds a password, which would be uploaded with the "

@@ -76,7 +76,7 @@ def merge(
     from haloforge.model.export import export_merged
 
     # The model is written to a temporary folder, which is moved into place on success.
-    with outputs.making() as [folder]:
+    with outputs.temporary_paths() as [folder]:
         merged = export_merged(policy, folder, dtype, check)
         # The chat format is not known for an adapter from another trainer.
         if policy.folder is not None:

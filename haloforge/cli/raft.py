@@ -180,7 +180,6 @@ def train(fresh: bool, dry_run: bool, as_json: bool, **options: Any) -> None:
         best_checkpoint_line(output),
         displayed_location(policy.name),
     ]
-    # `show` prints the first function's result with --json, and otherwise the second's.
     show(as_json, lambda: raft_tree(policy), lambda: "\n".join(filter(None, lines)))
 
 

@@ -123,7 +123,6 @@ def train(fresh: bool, show_batch: bool, dry_run: bool, as_json: bool, **options
             # Fit the token limits to the data, as a real run would.
             choose_lengths(session, Work([policy], sft=True))
             previewed = preview(session, policy, show_batch, dry_run)
-            # `show` prints the first function's result with --json, and the second's otherwise.
             show(as_json, lambda: preview_tree(previewed), lambda: preview_text(previewed))
             return
         trained = run_sft(session, fresh)

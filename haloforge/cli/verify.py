@@ -120,7 +120,6 @@ def _verify_samples(
     # tasks without a verdict. It is None if that does not apply.
     coverage = rescoring.coverage()
     text = f"{scores_table(totals, coverage)}\nVerdicts: {output}"
-    # `show` prints its first function's result as JSON with --json, and otherwise the second's.
     show(as_json, lambda: scores_tree(totals, output, coverage), lambda: text)
 
 

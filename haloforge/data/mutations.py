@@ -70,7 +70,6 @@ class Mutation(NamedTuple):
 def mutations(code: str, language: str) -> Iterator[Mutation]:
     """Yields mutations of the operators and constants in `code`, outside of strings and
     comments."""
-    # `masked` replaces strings and comments with spaces, so all positions stay the same.
     code_only = LANGUAGES[language].masked(code)
     for site in _SITE.finditer(code_only):
         old = site[0]

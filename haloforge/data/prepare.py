@@ -73,7 +73,7 @@ def prepare(plan: Plan, report: Report, outputs: Outputs | None = None) -> Prepa
     together. A problem is written only once for each prompt and language. Raises InputError if
     nothing is left to train on.
     """
-    with (outputs or plan.outputs()).making() as paths:
+    with (outputs or plan.outputs()).temporary_paths() as paths:
         # The scratch file is deleted with its folder.
         pool = _Pool(plan, paths[0].with_name(f"{paths[0].name}.scratch"))
         with report.stage("data: reading", plan.source.rows, "rows") as stage:

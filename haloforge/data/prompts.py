@@ -103,7 +103,7 @@ def write_prompts(
     chosen = distinct_rows[np.argsort(id_digests)][:limit]
     output_of_row = np.full(num_read, LEFT_OUT, np.int8)
     output_of_row[chosen] = 0  # This is the index of the only output file.
-    with checked_paths.outputs.making() as paths:
+    with checked_paths.outputs.temporary_paths() as paths:
         write_rows(read_columns(["row", "bytes"], "writing prompts"), output_of_row, paths, source)
         write_sidecar(
             paths[0],

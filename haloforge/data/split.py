@@ -147,7 +147,7 @@ def split(
         problems = len(np.unique(keys["problem"][chosen]))
         parts.append(Part(name, path, int(chosen.sum()), problems, difficulties))
     # The parts are written to temporary paths, and moved into place once all are complete.
-    with made_of.outputs.making() as paths:
+    with made_of.outputs.temporary_paths() as paths:
         adjusted_rows = tables_of(files, partial(rows_with_rebased_paths, folder=output.absolute()))
         blocks = with_progress(adjusted_rows, files, "writing parts", report)
         write_rows(blocks, part_of_row, paths, source)

@@ -16,7 +16,7 @@ from haloforge.config import Settings
 from haloforge.doctor import cluster, judging, machine, models, software
 from haloforge.doctor.finding import Check, Finding, Status, fault, reason, run_check_safely
 from haloforge.doctor.gpu import gpu_checks
-from haloforge.model.bases import BUNDLED
+from haloforge.model.bases import CPU_DEFAULT_MODEL
 from haloforge.runtime.nvidia_driver import ask_driver
 from haloforge.store.cache import cache_folder
 from haloforge.verify.toolchains import toolchain_names
@@ -137,7 +137,7 @@ def prove(settings: Settings, parts: Sequence[str]) -> list[Finding]:
     If the machine has a GPU that torch cannot use, it reports a fault and runs no part.
     """
     # If no model is configured, the small model that comes with haloforge is used.
-    settings = settings.model_copy(update={"model": settings.model or BUNDLED})
+    settings = settings.model_copy(update={"model": settings.model or CPU_DEFAULT_MODEL})
     driver = ask_driver()
     checks = gpu_checks(driver, settings, here=False)
     findings = [run_check_safely(name, check) for name, check in checks.items()]

@@ -80,10 +80,11 @@ def check_toolchain(name: str, needed: bool, places: Places = DEFAULT_PLACES) ->
     if not missing_packages:
         variants = (as_installed(each, places) for each in toolchains() if each.name == name)
         for toolchain in variants:
-            # `lacks` names a component that ordinary programs need, but that is not installed.
-            if toolchain.lacks:
+            if toolchain.missing_component:
                 advice = "Run cluster/install-toolchains.sh to install the missing part."
-                return warning(title, f"{', '.join(versions)}, without {toolchain.lacks}", advice)
+                return warning(
+                    title, f"{', '.join(versions)}, without {toolchain.missing_component}", advice
+                )
         return ok(title, ", ".join(versions))
     missing = "; ".join(dict.fromkeys(reasons))
     missing += "" if needed else "; you need it only for problems in that language"

@@ -9,9 +9,9 @@ from pathlib import Path
 from haloforge.doctor.finding import Finding, fault, ok, warning
 from haloforge.errors import InputError
 from haloforge.model.bases import (
-    BUNDLED,
     BUNDLED_HUB_ID,
     BUNDLED_REVISION,
+    CPU_DEFAULT_MODEL,
     PINNED_MODELS,
     check_name,
     is_pinned,
@@ -37,13 +37,15 @@ def check_cache(environment: Mapping[str, str] = os.environ) -> Finding:
 def check_bundled(package: str = "huggingface_hub") -> Finding:
     """Reports whether the default model for CPUs is in the cache, without contacting the hub."""
     if importlib.util.find_spec(package) is None:
-        return warning("bundled model", f"{BUNDLED} needs {package}", "halo-forge setup")
+        return warning("bundled model", f"{CPU_DEFAULT_MODEL} needs {package}", "halo-forge setup")
     from huggingface_hub import try_to_load_from_cache
 
     file = try_to_load_from_cache(BUNDLED_HUB_ID, "model.safetensors", revision=BUNDLED_REVISION)
     if isinstance(file, str):
-        return ok("bundled model", f"{BUNDLED}: ready in {Path(file).parent}")
-    return ok("bundled model", f"{BUNDLED}: its first use fetches 270 MB from Hugging Face")
+        return ok("bundled model", f"{CPU_DEFAULT_MODEL}: ready in {Path(file).parent}")
+    return ok(
+        "bundled model", f"{CPU_DEFAULT_MODEL}: its first use fetches 270 MB from Hugging Face"
+    )
 
 
 def check_hub(environment: Mapping[str, str] = os.environ, home: Path | None = None) -> Finding:

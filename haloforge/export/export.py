@@ -70,10 +70,9 @@ def export_gguf(
     chat = Chat.of(policy, fixes_options=True)
     texts = _companion_texts(policy, chat, output, quantization, for_ollama, report)
     # No existing file is overwritten, because an earlier export looks just like a user's file.
-    # `making` yields temporary paths, and moves the files into place once all are written.
     outputs = Outputs([output, *texts], never_replaceable, fresh)
     with (
-        outputs.making() as [gguf_file, *companion_files],
+        outputs.temporary_paths() as [gguf_file, *companion_files],
         TemporaryDirectory(dir=gguf_file.parent) as scratch,
     ):
         if quantization in QUANTIZATIONS:

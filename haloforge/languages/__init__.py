@@ -29,7 +29,7 @@ LANGUAGES: dict[str, Language] = {
 }
 """All known languages, by name. The name (`fence`) is the tag of a Markdown code block. The order
 matters: code without a declared language is treated as the first language that it resembles."""
-SHIPPED = tuple(LANGUAGES)
+BUILT_IN_NAMES = tuple(LANGUAGES)
 """The names of the built-in languages, without those that `register` adds."""
 
 PROGRAM_LANGUAGES = tuple(name for name, each in LANGUAGES.items() if each.with_tests)
@@ -43,5 +43,5 @@ def register(file: LanguageFile) -> None:
     language is never replaced. The commands that compile and run the language still come from the
     settings of each verifier, which is the worker that tests completions.
     """
-    if file.fence and file.fence not in SHIPPED:
+    if file.fence and file.fence not in BUILT_IN_NAMES:
         LANGUAGES[file.fence] = file.language()

@@ -41,7 +41,9 @@ def _with_tests(code: str, tests: str, number: str) -> str:
     return f"{code}\n{_TESTS % (number, tests)}"
 
 
-# `empty` is a solution that does nothing, and `multipl_e` is Bash's name in MultiPL-E's data.
 BASH = replace(
-    load_builtin_language("bash"), with_tests=_with_tests, empty="true\n", multipl_e=("sh",)
+    load_builtin_language("bash"),
+    with_tests=_with_tests,
+    empty_solution="true\n",
+    multipl_e_names=("sh",),
 )

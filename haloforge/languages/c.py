@@ -95,8 +95,7 @@ def _with_tests(code: str, tests: str, number: str) -> str:
     if it prints the secret `number`. The number is printed when the tests' `main` returns, by the
     `cleanup` function of a local variable, or when the tests themselves call `exit`.
     """
-    # `apart` removes the model's `main`, because the tests have their own.
-    code, tests = C.apart(code, tests)
+    code, tests = C.without_clashes(code, tests)
     # MultiPL-E's tests begin with the brace that closes the model's function.
     if tests.lstrip().startswith("}"):
         code = f"{code}\n}}"
@@ -113,7 +112,6 @@ def _with_tests(code: str, tests: str, number: str) -> str:
 
 C = Language(
     name="C",
-    # `fence` is the usual tag of a Markdown code block in C, and `tags` are all accepted tags.
     fence="c",
     tags=frozenset({"c", "h", "gcc", "ansi-c"}),
     source="main.c",
@@ -129,8 +127,10 @@ C = Language(
         r"^\s*#\s*include\b|^\s*using\s+namespace\b|^\s*template\s*<|" + _SIGNATURE, re.M
     ),
     # These two patterns find code that prints output and code that reads input.
-    prints=re.compile(r"\b(?:w?cout|w?cerr|v?f?w?printf|f?puts|f?putc|putchar|fwrite|write)\b"),
-    reads=re.compile(
+    writes_output=re.compile(
+        r"\b(?:w?cout|w?cerr|v?f?w?printf|f?puts|f?putc|putchar|fwrite|write)\b"
+    ),
+    reads_input=re.compile(
         r"\b(?:w?cin|f?scanf|sscanf|getline|f?getc|getchar|f?gets|fread|read|istream\w*|ifstream)\b"
     ),
     # This finds literals, directives and comments, so that programs can be compared regardless of
@@ -140,5 +140,5 @@ C = Language(
     main=re.compile(_MAIN_HEADER, re.M),
     with_tests=_with_tests,
     # This code compiles but implements nothing.
-    empty="int nothing;\n",
+    empty_solution="int nothing;\n",
 )

@@ -62,7 +62,7 @@ def _with_tests(code: str, tests: str, number: str) -> str:
     `main` returns. A call of `exit` prints it only if the tests make that call.
     """
     # Remove the solution's `main`, because the tests have their own.
-    code, tests = CPP.apart(code, tests)
+    code, tests = CPP.without_clashes(code, tests)
     # The tests may begin with the brace that closes the solution's last function. Move it to the
     # solution, because headers are included between the two.
     if tests.lstrip().startswith("}"):
@@ -78,8 +78,6 @@ def _with_tests(code: str, tests: str, number: str) -> str:
 CPP = replace(
     C,
     name="C++",
-    # `fence` is the tag of Markdown code blocks in prompts, and `tags` are its accepted spellings.
-    # Blocks with one of the `near_tags` are in another language, but may be valid C++ too.
     fence="cpp",
     tags=frozenset({"cpp", "c++", "cc", "cxx", "cplusplus", "hpp", "g++", "gnu++"}),
     near_tags=frozenset({"cuda"}),
@@ -95,7 +93,7 @@ CPP = replace(
     test_form="ends with `int main()` and `assert`s in it, where the solution includes <cassert> "
     "and <iostream>",
     # This solution solves nothing. It has only the headers that appended tests need.
-    empty="#include <cassert>\n#include <iostream>\nint nothing;\n",
+    empty_solution="#include <cassert>\n#include <iostream>\nint nothing;\n",
     # The MultiPL-E benchmark uses this name for C++.
-    multipl_e=("cpp",),
+    multipl_e_names=("cpp",),
 )

@@ -90,8 +90,8 @@ def _installed(mono: Compiler, find: Find) -> Compiler:
     compiler = _newest(dotnet, "sdk/*/Roslyn/bincore/csc.dll")
     libraries = _newest(dotnet, "packs/Microsoft.NETCore.App.Ref/*/ref/net*")
     if not (compiler and libraries):
-        # `halo-forge doctor` shows the text of `lacks` as a warning.
-        return replace(mono, lacks="the .NET SDK: Mono supports only C# 6 and older")
+        # `halo-forge doctor` shows the text of `missing_component` as a warning.
+        return replace(mono, missing_component="the .NET SDK: Mono supports only C# 6 and older")
     # The libraries' folder is named after the version of .NET, such as `net8.0`.
     framework = {
         "name": "Microsoft.NETCore.App",
@@ -218,13 +218,12 @@ CSHARP = replace(
         ),
     ),
     in_class=True,  # Every function must be inside a class.
-    # `hidden` matches strings and comments. A verbatim string, such as `@"C:\temp"`, has no
-    # escapes, so it needs its own pattern.
-    hidden=strings_and_comments(r'@"[^"]*+"?'),
+    # A verbatim string, such as `@"C:\temp"`, has no escapes, so it needs its own pattern.
+    strings_and_comments=strings_and_comments(r'@"[^"]*+"?'),
     main=_MAIN,
-    one_file=_one_file,
+    merge_files=_one_file,
     with_tests=_with_tests,
     # This is an empty solution, to which tests can still be appended.
-    empty="class Nothing {}\n",
-    multipl_e=("cs",),  # The MultiPL-E benchmark has this name for C#.
+    empty_solution="class Nothing {}\n",
+    multipl_e_names=("cs",),  # The MultiPL-E benchmark has this name for C#.
 )

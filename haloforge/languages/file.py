@@ -162,7 +162,7 @@ class LanguageFile(BaseModel):
             check=self.check or (),
             files=tuple(self.files.items()),
             processes=self.processes,
-            from_file=True,
+            is_from_yaml=True,
         )
         return Language(
             name=self.name,
@@ -193,17 +193,16 @@ def without_patterns(comment: str, by_tag: bool) -> dict[str, Any]:
     only in empty lines and comment lines."""
     return {
         # The patterns for a whole program, a fragment and a line of code never match, so the
-        # language cannot be `recognised` in a completion without its code fence.
+        # language cannot be recognised in a completion without its code fence.
         "program": (re.compile(_MATCHES_NOTHING),),
         "part": re.compile(_MATCHES_NOTHING),
         "code_line": re.compile(_MATCHES_NOTHING),
         "braces": False,
-        # This pattern finds strings and comments, so that searches in the code can skip them.
-        "hidden": strings_and_comments(_MATCHES_NOTHING, QUOTES, comment),
+        "strings_and_comments": strings_and_comments(_MATCHES_NOTHING, QUOTES, comment),
         # Comparisons of programs ignore the text of a gap: a run of line breaks, with the
         # indentation and the comment that follow each.
         "tokens": re.compile(rf"(?P<gap>(?:\n[ \t]*+(?:{comment})?)++)"),
-        "recognised": False,
+        "has_code_patterns": False,
         "by_tag": by_tag,
     }
 

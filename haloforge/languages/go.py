@@ -67,7 +67,7 @@ def _with_tests(code: str, tests: str, number: str, official: bool = False) -> s
     With `official`, the solution and the tests share their imports, as in MultiPL-E's harness.
     Otherwise the solution must import what it uses.
     """
-    code, tests = GO.apart(code if official else with_main_renamed(code), tests)
+    code, tests = GO.without_clashes(code if official else with_main_renamed(code), tests)
     masked = GO.masked(tests)
     unsupported = _NEEDS_GO_TEST.search(masked)
     if unsupported:
@@ -186,17 +186,15 @@ GO = Language(
     program=(re.compile(r"^package\s+main\b", re.M), re.compile(r"^func\s+main\s*\(", re.M)),
     part=re.compile(r"^package\s+\w+\s*$|^func\s+(?:\(\w[^)\n]*\)\s*)?\w+\s*\(", re.M),
     # These two patterns find code that writes output, and code that reads input.
-    prints=re.compile(r"\b(?:F?print(?:f|ln)?|Write\w*)\b", re.I),
-    reads=re.compile(r"\b(?:[FS]?scan\w*|Stdin|Read\w*|Args)\b", re.I),
-    line_ends=True,  # A newline can end a statement.
-    # `hidden` matches the strings and comments to blank out. `tokens` finds literals and white
-    # space, so that programs can be compared regardless of their formatting.
-    hidden=go_imports.HIDDEN,
+    writes_output=re.compile(r"\b(?:F?print(?:f|ln)?|Write\w*)\b", re.I),
+    reads_input=re.compile(r"\b(?:[FS]?scan\w*|Stdin|Read\w*|Args)\b", re.I),
+    newline_ends_statement=True,
+    strings_and_comments=go_imports.HIDDEN,
     tokens=lexer(rf"`[^`]*`|{LITERALS}"),
     # This captures the name of a top-level function, method, type, variable or constant.
     defines=re.compile(r"^(?:func\s+(?:\([^)\n]*\)\s*)?|type\s+|var\s+|const\s+)(\w+)", re.M),
     # This matches the lines that must be at the top of a file: the package clause and imports.
-    heads=re.compile(
+    top_lines=re.compile(
         r"^(?:package\s+\w+[^\n]*|import\s+(?:\((?://[^\n]*|[^)])*+\)|[^\n]*))\n?", re.M
     ),
     main=re.compile(r"^func\s+main\s*\([^{;]*\{", re.M),
@@ -206,6 +204,6 @@ GO = Language(
     # This text describes the tests in prompts that ask a model to write them.
     test_form="holds functions `func TestX(t *testing.T)`, where the solution begins with "
     "`package main` and imports only what it uses",
-    empty="package main\n\nvar nothing int\n",  # This solution implements nothing.
-    multipl_e=("go", "go_test.go"),  # These are the names of Go in MultiPL-E's data.
+    empty_solution="package main\n\nvar nothing int\n",  # This solution implements nothing.
+    multipl_e_names=("go", "go_test.go"),  # These are the names of Go in MultiPL-E's data.
 )

@@ -114,7 +114,7 @@ def _with_tests(code: str, tests: str, number: str) -> str:
         test_classes = {match["name"] for match, _ in classes}
         program = f"{_as_separate_classes(code, tests, test_classes)}\n{tests}"
     else:
-        program = "\n".join(JAVA.apart(_left_open(code, tests), tests))
+        program = "\n".join(JAVA.without_clashes(_left_open(code, tests), tests))
     program, num_tuple_imports = re.subn(r"^import org\.javatuples\.\*;\n", "", program, flags=re.M)
     needs_tuples = num_tuple_imports or re.search(rf"\b(?:{'|'.join(TUPLES)})\b", tests)
     return with_library(f"{_USUAL_IMPORTS}{program}\n{_END_CLASS % number}", bool(needs_tuples))
@@ -248,24 +248,20 @@ JAVA = Language(
         re.M,
     ),
     # These three patterns find code that prints output, reads input and disables warnings.
-    prints=re.compile(r"\b(?:print(?:ln|f)?|format|write|append|flush)\b"),
-    reads=re.compile(r"\b(?:Scanner|in|read\w*|console|args)\b"),
+    writes_output=re.compile(r"\b(?:print(?:ln|f)?|format|write|append|flush)\b"),
+    reads_input=re.compile(r"\b(?:Scanner|in|read\w*|console|args)\b"),
     silences=re.compile(r"\bSuppressWarnings\b"),
     in_class=True,  # Every Java function must be inside a class.
-    # `hidden` finds strings, text blocks and comments. `tokens` is used to compare programs while
-    # ignoring their formatting.
-    hidden=strings_and_comments(r'"""(?:\\.|(?!""").)*+(?:""")?'),
+    strings_and_comments=strings_and_comments(r'"""(?:\\.|(?!""").)*+(?:""")?'),
     tokens=lexer(rf"{TRIPLE}|{LITERALS}"),
     # This pattern finds the definition of a type or of a method, and captures its name.
     defines=re.compile(r"\b(?:class|interface|enum|record)\s+(\w+)|\b(\w+)\s*\([^;{}()]*\)\s*\{"),
-    # `heads` finds the lines that must be at the top of a file, and `main` the signature of `main`.
-    heads=re.compile(r"^(?:package|import)\s[^;\n]*;[^\n]*\n?", re.M),
+    top_lines=re.compile(r"^(?:package|import)\s[^;\n]*;[^\n]*\n?", re.M),
     main=re.compile(
         r"(?:^|(?<=[;{}]))[ \t]*(?:(?:public|static|final)\s+)*void\s+main\s*\([^{;]*\{", re.M
     ),
     with_tests=_with_tests,
-    one_file=_one_file,
-    # `empty` is a solution that does nothing, and `multipl_e` is Java's name in MultiPL-E's data.
-    empty="class Solution {}\n",
-    multipl_e=("java",),
+    merge_files=_one_file,
+    empty_solution="class Solution {}\n",
+    multipl_e_names=("java",),
 )

@@ -34,8 +34,6 @@ _TOKENS = lexer(rf"{_TEMPLATE_STRING}|{LITERALS}|{_REGEX_LITERAL}")
 
 JAVASCRIPT = Language(
     name="JavaScript",
-    # `fence` is the usual tag of a Markdown code block, and `tags` are all accepted spellings.
-    # `near_tags` belong to other languages whose code may also be valid JavaScript.
     fence="javascript",
     tags=frozenset({"javascript", "js", "node", "nodejs", "node.js", "ecmascript", "mjs"}),
     near_tags=frozenset({"typescript", "ts", "jsx"}),
@@ -71,11 +69,11 @@ JAVASCRIPT = Language(
         re.M,
     ),
     # These patterns find output and input, to detect programs that do nothing useful.
-    prints=re.compile(r"\b(?:console|write\w*)\b"),
-    reads=re.compile(r"\b(?:stdin|read\w*|prompt|argv)\b"),
-    line_ends=True,  # A newline can end a statement.
+    writes_output=re.compile(r"\b(?:console|write\w*)\b"),
+    reads_input=re.compile(r"\b(?:stdin|read\w*|prompt|argv)\b"),
+    newline_ends_statement=True,
     # This pattern finds strings and comments, which are blanked out before code is searched.
-    hidden=strings_and_comments(r"`(?:\\.|[^`\\])*+`?", QUOTES),
+    strings_and_comments=strings_and_comments(r"`(?:\\.|[^`\\])*+`?", QUOTES),
     tokens=_TOKENS,
     # This captures the name of a top-level function, class or variable.
     defines=re.compile(
@@ -89,6 +87,6 @@ JAVASCRIPT = Language(
     test_form="holds statements with `assert`, where the solution has `const assert = "
     "require('node:assert')`",
     # This code implements nothing, and has only the import that the tests need.
-    empty="const assert = require('node:assert');\n",
-    multipl_e=("js",),  # This is the language's name in the MultiPL-E benchmark.
+    empty_solution="const assert = require('node:assert');\n",
+    multipl_e_names=("js",),  # This is the language's name in the MultiPL-E benchmark.
 )

@@ -145,13 +145,13 @@ class Compiler:
     processes: int = 0
     """The maximum number of processes and threads of a program. With 0, a program may not start
     other processes."""
-    from_file: bool = False
+    is_from_yaml: bool = False
     """Whether the compiler is defined in a YAML file rather than in Python. If so, `compile` either
     is empty or prints its whole folder as a tar archive."""
     installed: "Callable[[Compiler, Find], Compiler] | None" = None
     """A function that returns this compiler with its commands adapted to the tools that are
     installed on the machine."""
-    lacks: str = ""
+    missing_component: str = ""
     """Names a component that ordinary programs need but that is not installed. The command `doctor`
     warns about it."""
     no_main: bytes = b""
@@ -192,24 +192,24 @@ class Language:
     code fence."""
     # These three patterns find code that prints output, reads input and disables warnings. They
     # expose programs that earn the reward for compiling by doing nothing or by hiding warnings.
-    prints: re.Pattern[str] = re.compile("")
-    reads: re.Pattern[str] = re.compile("")
+    writes_output: re.Pattern[str] = re.compile("")
+    reads_input: re.Pattern[str] = re.compile("")
     silences: re.Pattern[str] | None = None
     # The next fields are used to split the language's code into parts, and to join parts.
     braces: bool = True
     """Whether blocks are delimited by braces, rather than by indentation."""
-    line_ends: bool = False
+    newline_ends_statement: bool = False
     """Whether a newline can end a statement."""
     in_class: bool = False
     """Whether every function must be inside a class."""
-    hidden: re.Pattern[str] = _HIDDEN
+    strings_and_comments: re.Pattern[str] = _HIDDEN
     """A pattern for strings and comments, which also works on incomplete programs."""
     tokens: re.Pattern[str] = _TOKENS
     """A pattern for literals, directives, white space and comments (see `lexer`). It is used to
     compare programs while ignoring their formatting."""
     defines: re.Pattern[str] = re.compile(r"(?!)")
     """A pattern for definitions. Its groups capture the names that are defined."""
-    heads: re.Pattern[str] | None = None
+    top_lines: re.Pattern[str] | None = None
     """A pattern for lines that must be at the top of a source file, such as imports."""
     main: re.Pattern[str] | None = None
     """A pattern for the signature of `main`, up to its opening brace."""
@@ -230,15 +230,15 @@ class Language:
     test_form: str = ""
     """A description of the form that appended tests must have, for prompts that ask a model to
     write tests."""
-    empty: str = ""
+    empty_solution: str = ""
     """An empty solution, which has only the imports that appended tests need."""
-    multipl_e: tuple[str, ...] = ()
+    multipl_e_names: tuple[str, ...] = ()
     """The language's names in MultiPL-E's data. The first name is the one in file names."""
     for_harness: re.Pattern[str] | None = None
     """A pattern that identifies tests that need the compiler's built-in test harness."""
-    one_file: Callable[[str], str] | None = None
+    merge_files: Callable[[str], str] | None = None
     """A function that turns the concatenation of several source files into one valid file."""
-    recognised: bool = True
+    has_code_patterns: bool = True
     """Whether the language's regular expressions can tell its code from prose and from other
     languages."""
     by_tag: bool = True
@@ -248,7 +248,7 @@ class Language:
     def masked(self, code: str) -> str:
         """Returns `code` with its strings and comments replaced by spaces, so that all positions
         stay the same."""
-        return self.hidden.sub(lambda match: re.sub(r"[^\n]", " ", match[0]), code)
+        return self.strings_and_comments.sub(lambda match: re.sub(r"[^\n]", " ", match[0]), code)
 
     def open_braces(self, code: str) -> int:
         """Returns the number of braces that are still open at the end of `code`."""
@@ -289,7 +289,7 @@ class Language:
             code = code[: match.start()] + text + code[match.end() :]
         return code
 
-    def apart(self, code: str, tests: str) -> tuple[str, str]:
+    def without_clashes(self, code: str, tests: str) -> tuple[str, str]:
         """Returns the solution without its `main`, and the tests. If the tests begin by closing a
         function that the solution has already closed, their first brace is removed."""
         code = self.without_main(code)

@@ -32,7 +32,6 @@ def _with_tests(code: str, tests: str, number: str) -> str:
 LUA = replace(
     load_builtin_language("lua"),
     with_tests=_with_tests,
-    # `empty` is code that does nothing, and `multipl_e` is Lua's name in MultiPL-E's data.
-    empty="local nothing\n",
-    multipl_e=("lua",),
+    empty_solution="local nothing\n",
+    multipl_e_names=("lua",),
 )

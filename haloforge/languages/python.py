@@ -29,7 +29,6 @@ _TRIPLE_SINGLE = r"'''(?:\\.|(?!''').)*+(?:''')?"
 
 PYTHON = Language(
     name="Python",
-    # `fence` is the usual tag of a Markdown code block in Python, and `tags` are all accepted tags.
     fence="python",
     tags=frozenset({"python", "py", "pypy", "cpython", "ipython"}),
     source="main.py",
@@ -73,13 +72,15 @@ PYTHON = Language(
         r"[A-Za-z_][\w.]*+(?:\[.*\][\w.]*)?\(.*)$"  # A call
     ),
     # These two patterns find code that prints output and code that reads input.
-    prints=re.compile(r"\b(?:print|write|writelines)\b"),
-    reads=re.compile(r"\b(?:input|stdin|open|fileinput|argv)\b"),
+    writes_output=re.compile(r"\b(?:print|write|writelines)\b"),
+    reads_input=re.compile(r"\b(?:input|stdin|open|fileinput|argv)\b"),
     # Blocks are delimited by indentation, and a newline ends a statement.
     braces=False,
-    line_ends=True,
+    newline_ends_statement=True,
     # This matches strings and comments, even unclosed ones, so that searches can skip them.
-    hidden=strings_and_comments(f"{_TRIPLE_DOUBLE}|{_TRIPLE_SINGLE}", QUOTES, r"\#[^\n]*"),
+    strings_and_comments=strings_and_comments(
+        f"{_TRIPLE_DOUBLE}|{_TRIPLE_SINGLE}", QUOTES, r"\#[^\n]*"
+    ),
     # This finds literals, comments and white space, so that programs can be compared regardless of
     # their formatting.
     tokens=lexer(rf"{TRIPLE}|'''(?:\\.|[^\\])*?'''|{LITERALS}", r"#[^\n]*|\\\n"),
@@ -92,5 +93,5 @@ PYTHON = Language(
         re.M,
     ),
     # These lines must stay at the top of the file when pieces of code are joined.
-    heads=re.compile(r"^from __future__ import [^\n]*\n?", re.M),
+    top_lines=re.compile(r"^from __future__ import [^\n]*\n?", re.M),
 )

@@ -70,9 +70,7 @@ def _with_tests(code: str, tests: str, number: str) -> str:
     A solution could exit with status 0 before the tests finish, so the judge accepts a program only
     if it prints the secret `number`.
     """
-    # `apart` removes the solution's `main`, which would clash with the tests' `main`. It also drops
-    # a leading `}` from tests that would close a function that the solution has already closed.
-    code, tests = RUST.apart(code, tests)
+    code, tests = RUST.without_clashes(code, tests)
     masked = RUST.masked(tests)
     num_tests = len(_TEST_ATTRIBUTE.findall(masked))
     if num_tests and num_tests <= masked.count("#[ignore"):
@@ -166,12 +164,10 @@ RUST: Language = Language(
     ),
     # This program is run to check that the toolchain works.
     prints_42='fn main() { println!("{}", 42); }\n',
-    # `program` recognises a complete program, and `part` recognises any fragment of Rust code.
     program=(re.compile(rf"^\s*{_PUB_OR_ASYNC}fn\s+main\s*\(", re.M),),
     part=re.compile(rf"^\s*{_PUB_OR_ASYNC}fn\s+\w+|^\s*use\s+\w+::|^\s*impl\b|\bprintln!", re.M),
-    # `prints` and `reads` find code that writes output and code that reads input.
-    prints=re.compile(r"\b(?:e?print(?:ln)?|writeln?|write_all|panic)\b"),
-    reads=re.compile(r"\b(?:stdin|read\w*|File|args)\b"),
+    writes_output=re.compile(r"\b(?:e?print(?:ln)?|writeln?|write_all|panic)\b"),
+    reads_input=re.compile(r"\b(?:stdin|read\w*|File|args)\b"),
     # This finds code that disables warnings.
     silences=re.compile(f"{_ALLOW_OR_CFG_ATTR}|{_EXPECT}|{_DISGUISED_EXPECT}"),
     # This finds literals and comments, so that programs can be compared without their formatting.
@@ -188,7 +184,7 @@ RUST: Language = Language(
     # Prompts that ask a model to write tests describe their form with these words.
     test_form="ends with `fn main()` and `assert!`s in it",
     # This is an empty solution, which defines nothing that tests could use.
-    empty="pub struct Nothing;\n",
+    empty_solution="pub struct Nothing;\n",
     # This is Rust's name in the data of the MultiPL-E benchmark.
-    multipl_e=("rs",),
+    multipl_e_names=("rs",),
 )

@@ -53,7 +53,9 @@ def _installed(compiler: Compiler, find: Find) -> Compiler:
         compile=("/bin/sh", "-c", _BUILD, "compile", program, *options),
         tools=(program, "node"),
         # `halo-forge doctor` shows this text as a warning.
-        lacks="" if types else "@types/node, so some programs that read input fail to compile",
+        missing_component=""
+        if types
+        else "@types/node, so some programs that read input fail to compile",
     )
 
 
@@ -97,8 +99,8 @@ TYPESCRIPT = replace(
         # its line in the TypeScript source.
         replace(_FILE.compilers[0], installed=_installed, assertions=("--enable-source-maps",)),
     ),
-    hidden=JAVASCRIPT.hidden,  # This pattern matches strings and comments.
+    strings_and_comments=JAVASCRIPT.strings_and_comments,
     with_tests=_with_tests,
-    empty="let nothing;\n",  # This is a solution that compiles but does nothing.
-    multipl_e=("ts",),  # The benchmark MultiPL-E uses this name for TypeScript.
+    empty_solution="let nothing;\n",  # This is a solution that compiles but does nothing.
+    multipl_e_names=("ts",),  # The benchmark MultiPL-E uses this name for TypeScript.
 )

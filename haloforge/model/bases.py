@@ -28,11 +28,11 @@ from haloforge.store.remote import address_of, cached_remote_folder
 from haloforge.store.run import peek_record, write_atomic
 from haloforge.store.storage import check_address
 
-BUNDLED = "smollm2-135m"
+CPU_DEFAULT_MODEL = "smollm2-135m"
 BUNDLED_HUB_ID = "HuggingFaceTB/SmolLM2-135M-Instruct"
 BUNDLED_REVISION = "12fd25f77366fa6b3b4b768ec3050bf629380bac"
 PINNED_MODELS = {
-    BUNDLED: (BUNDLED_HUB_ID, BUNDLED_REVISION),
+    CPU_DEFAULT_MODEL: (BUNDLED_HUB_ID, BUNDLED_REVISION),
     "granite-350m": ("ibm-granite/granite-4.0-350m", "bd8a1497065c0d6ba1ef19af6b0d2b14bacf71c2"),
 }
 """The short names of models, each with its hub id and revision."""
@@ -91,7 +91,10 @@ def default_base(num_gpus: float) -> tuple[str, str]:
     if num_gpus > 0:
         name = "Qwen/Qwen2.5-Coder-7B-Instruct"
         return name, f"Base model {name}, the default when Ray sees a GPU; {advice}."
-    return BUNDLED, f"Base model {BUNDLED}, the default without a GPU; {advice}."
+    return (
+        CPU_DEFAULT_MODEL,
+        f"Base model {CPU_DEFAULT_MODEL}, the default without a GPU; {advice}.",
+    )
 
 
 def resolve_base(name: str) -> Base:
@@ -122,7 +125,7 @@ def resolve_base(name: str) -> Base:
 def is_pinned(name: str) -> bool:
     """Returns whether `name` is the short name of a model on the hub. A local folder called
     `granite-350m` takes precedence, because earlier versions read that name only as a folder."""
-    return name == BUNDLED or (name in PINNED_MODELS and not Path(name).is_dir())
+    return name == CPU_DEFAULT_MODEL or (name in PINNED_MODELS and not Path(name).is_dir())
 
 
 def at_revision(name: str, digest: str) -> str:
@@ -132,7 +135,7 @@ def at_revision(name: str, digest: str) -> str:
         hub_id, revision = PINNED_MODELS[name]
         if is_revision(digest) and digest != revision:
             return f"{hub_id}@{digest}"
-        if name == BUNDLED and digest not in (revision, ""):
+        if name == CPU_DEFAULT_MODEL and digest not in (revision, ""):
             # Earlier versions used this name for a 4-bit copy, whose digest is not a revision.
             return FORMER_DEFAULT_MODEL
         return name

@@ -74,12 +74,12 @@ def _all_cores() -> Iterator[None]:
 
 
 def merged_tensors(
-    base: Path, update: Update, dtype: str, unbiased: bool = False
+    base: Path, update: Update, dtype: str, stochastic: bool = False
 ) -> Iterator[tuple[str, "Tensor"]]:
     """Yields the name and value of each tensor of the merged model, converted to `dtype`.
 
     A tensor that the base model stores in a different type than its matrices, such as a router's
-    bias in fp32, keeps its type. With `unbiased`, merged matrices are rounded to bfloat16
+    bias in fp32, keeps its type. With `stochastic`, merged matrices are rounded to bfloat16
     stochastically, so that changes smaller than one rounding step survive on average.
     """
     import torch
@@ -94,7 +94,7 @@ def merged_tensors(
             tensor = file.get_tensor(name)
         if name in update.targets:
             exact = update.change(name).add_(tensor)
-            is_stochastic = unbiased and target_dtype == torch.bfloat16
+            is_stochastic = stochastic and target_dtype == torch.bfloat16
             tensor = round_stochastically(exact) if is_stochastic else exact.to(target_dtype)
         elif tensor.dtype == matrix_dtype:
             tensor = tensor.to(target_dtype)

@@ -24,7 +24,6 @@ def check_model(name: str) -> None:
         return None
     folder = Path(model.name).expanduser()
     # haloforge's short names for known models and storage URLs need no lookup on the hub.
-    # `check_name` checks only the form of a name.
     if is_pinned(name) or name == FORMER_DEFAULT_MODEL or "://" in name:
         return check_name(name)
     if folder.is_dir():

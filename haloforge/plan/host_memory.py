@@ -44,7 +44,7 @@ class Host:
     phases: dict[str, Items]
 
     @property
-    def most(self) -> tuple[str, float]:
+    def peak_phase(self) -> tuple[str, float]:
         """The name of the phase that needs the most memory, and its total in bytes."""
         sums = {name: sum(items.values()) for name, items in self.phases.items()}
         return max(sums.items(), key=lambda item: item[1])

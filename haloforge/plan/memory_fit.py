@@ -134,7 +134,7 @@ def worth_persisting(
 
 def _has_spare_memory(host: Host, seats: Seats) -> bool:
     """Returns whether a node stays within _MAX_HOST_FILL in the phase that needs most memory."""
-    _, peak_bytes = host.most
+    _, peak_bytes = host.peak_phase
     return peak_bytes <= _MAX_HOST_FILL * seats.node.memory_gb * GB
 
 

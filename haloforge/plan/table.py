@@ -82,8 +82,7 @@ def _gpu_lines(plan: Plan, settings: Settings) -> list[str]:
 def _fullest_node_lines(plan: Plan) -> list[str]:
     """Returns the memory table of the node and the phase that need the most memory."""
     hosts = plan.memory.hosts
-    # `most` is the phase in which a node needs the most memory, and that number of bytes.
-    peaks = [host.most for host in hosts]
+    peaks = [host.peak_phase for host in hosts]
     peak_bytes = [size for _, size in peaks]
     fullest = peak_bytes.index(max(peak_bytes))
     phase, _ = peaks[fullest]

@@ -46,10 +46,17 @@ class HeldOutEvaluator:
         else:
             settings = eval_settings(session.settings)
             # The problems are read in the same way as for the starting policy's evaluation.
-            like = self._run / START_EVAL
+            compared_with = self._run / START_EVAL
             # The score stays off the model card. The best cycle is chosen by these noisy scores, so
             # its score overestimates how well it does on new problems.
-            result = benchmark(session, policy, folder, settings=settings, on_card=False, like=like)
+            result = benchmark(
+                session,
+                policy,
+                folder,
+                settings=settings,
+                on_card=False,
+                compared_with=compared_with,
+            )
         results = on_common_problems(
             {score.cycle: score.result for score in self.scores} | {cycle: result}
         )

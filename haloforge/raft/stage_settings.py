@@ -76,10 +76,10 @@ def raft_objective(config: RaftSettings, sampling: Sampling) -> Objective:
     # would fit the policy to their flatter distribution, and make it more random in every cycle.
     temperature = sampling.temperature if uses_temperature else max(1.0, sampling.temperature)
     objective = objective_class(temperature, sampling.sample_tokens)
-    # `sampled_at` lets the trainer compare the engines' log-probabilities with its own. They are
-    # not comparable after top-p, top-k or greedy decoding.
+    # The trainer compares the engines' log-probabilities with its own, which it cannot do after
+    # top-p, top-k or greedy decoding.
     if sampling.logprobs and sampling.top_p == 1 and not sampling.top_k:
-        objective.sampled_at = sampling.temperature or None
+        objective.sampling_temperature = sampling.temperature or None
     if config.epsilon_low or config.epsilon_high:
         objective.set_clipping(config.epsilon_low, config.epsilon_high)
     if config.kl_coef:

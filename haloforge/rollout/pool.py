@@ -267,7 +267,7 @@ def actor_options(rank: int, settings: RolloutSettings, placement: Placement) ->
         "num_cpus": placement.cpus_per_engine,
         "num_gpus": placement.gpus_per_engine,
         # If the user named a custom resource, it keeps the engine on the nodes that have it.
-        "resources": placement.steering,
+        "resources": placement.node_resources,
         "max_concurrency": _ACTOR_CONCURRENCY,
         "max_restarts": settings.max_restarts,
         "max_task_retries": 0,  # haloforge sends a failed request to another engine instead.

@@ -261,7 +261,6 @@ class TransformersEngine(Engine):
         else:
             finish_reason = INTERRUPTED
         return Completion(
-            # `answer_start` is the beginning of the completion that the prompt has prefilled.
             text=prompt.answer_start + text,
             token_ids=tokens[:num_tokens],
             finish_reason=finish_reason,

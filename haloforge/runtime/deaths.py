@@ -17,7 +17,7 @@ from dataclasses import dataclass
 
 import ray
 
-from haloforge.runtime.each_node import NodeInfo, name_and_address, on_each
+from haloforge.runtime.each_node import NodeInfo, name_and_address, on_each_node
 from haloforge.runtime.outages import Outage, OutageCause
 from haloforge.store.cgroups import oom_kills
 from haloforge.system.ray_internals import (
@@ -197,7 +197,7 @@ def _oom_kills_on(nodes: list[NodeInfo]) -> dict[str, int]:
     directly, without starting a process."""
     here = ray.get_runtime_context().get_node_id()
     counts = {here: oom_kills()} if any(node["NodeID"] == here for node in nodes) else {}
-    for node, count in on_each([node for node in nodes if node["NodeID"] != here], oom_kills):
+    for node, count in on_each_node([node for node in nodes if node["NodeID"] != here], oom_kills):
         if isinstance(count, int):
             counts[node["NodeID"]] = count
     return counts

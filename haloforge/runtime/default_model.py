@@ -6,7 +6,7 @@ model is recognised from the run's folder, which holds its settings and its iden
 
 from pathlib import Path
 
-from haloforge.model.bases import BUNDLED, default_base, is_revision, resolve_base
+from haloforge.model.bases import CPU_DEFAULT_MODEL, default_base, is_revision, resolve_base
 from haloforge.model.former_default import FORMER_DEFAULT_MODEL, FORMER_DIGEST
 from haloforge.model.policy import Policy, resolve_policy
 from haloforge.model.run_model import run_model, starting_digest
@@ -31,8 +31,7 @@ def policy_of_run(name: str, run: Path | None) -> Policy:
     began with that copy, the name still resolves to it. Likewise, the folder of a RAFT run that
     never beat its starting policy used to mean its last cycle.
     """
-    # BUNDLED is the name `smollm2-135m`, and FORMER_DEFAULT_MODEL is the name of its 4-bit copy.
-    if name == BUNDLED and run is not None and _began_with_4_bit_copy(run):
+    if name == CPU_DEFAULT_MODEL and run is not None and _began_with_4_bit_copy(run):
         return resolve_policy(name, lambda _: resolve_base(FORMER_DEFAULT_MODEL))
     unimproved = run_model(name).start_of
     if unimproved and run is not None and starting_digest(run):

@@ -18,7 +18,7 @@ def alive_nodes() -> list[NodeInfo]:
     return [node for node in ray.nodes() if node["Alive"]]
 
 
-def on_each(
+def on_each_node(
     nodes: Sequence[NodeInfo], question: Callable[[], _T]
 ) -> Iterator[tuple[NodeInfo, _T | RayError | None]]:
     """Calls the function `question` on each of `nodes`, and yields each node with its result. The

@@ -16,7 +16,7 @@ from haloforge.plan.memory_fit import memory_of
 from haloforge.plan.nodes import Node, seat, smallest_gpu_gb
 from haloforge.plan.shape import shape_at
 from haloforge.plan.staying import staying_if_both_fit
-from haloforge.runtime.each_node import NodeInfo, on_each
+from haloforge.runtime.each_node import NodeInfo, on_each_node
 from haloforge.runtime.nvidia_driver import gpu_sizes
 from haloforge.system.placement import Part, Placement
 
@@ -56,7 +56,7 @@ def with_gpu_memory(computing: Sequence[tuple[NodeInfo, Node]]) -> list[Node]:
     """Returns the nodes, with the GPU memory that each node's NVIDIA driver reports filled in.
     `computing` pairs Ray's record of each node with its `Node`."""
     nodes = {info["NodeID"]: node for info, node in computing}
-    for info, sizes in on_each([info for info, node in computing if node.gpus], gpu_sizes):
+    for info, sizes in on_each_node([info for info, node in computing if node.gpus], gpu_sizes):
         node = nodes[info["NodeID"]]
         # `sizes` is not a list if the node could not be asked.
         if isinstance(sizes, list) and sizes:

@@ -5,7 +5,7 @@ possible cluster, the run fails at once. Otherwise the autoscaler is asked for t
 resources, and the run waits at most `ray.wait_s` seconds. The run also waits if the workers did fit
 earlier, because something else may replace a lost node.
 
-A `steering` value names the custom Ray resource, if any, that keeps workers on certain
+A `node_resources` value names the custom Ray resource, if any, that keeps workers on certain
 nodes.
 """
 
@@ -326,7 +326,7 @@ class Nodes:
         come. Raises ResourceError if no node may verify."""
 
         def bundles(verifiers: Fleet) -> Bundles:
-            custom = verifiers.steering.get("resources", {})
+            custom = verifiers.node_resources.get("resources", {})
             return [{"CPU": verifiers.cpus_per_actor, **custom}] * verifiers.min_actors
 
         return self._wait_for("verifiers", lambda nodes: fleet_on(nodes, self._settings), bundles)
@@ -436,7 +436,7 @@ def _bundles(placement: Placement) -> Bundles:
         if not cpus:
             return []
         resources = {"CPU": cpus, "GPU": gpus} if gpus else {"CPU": cpus}
-        return [resources | placement.steering for _ in range(count)]
+        return [resources | placement.node_resources for _ in range(count)]
 
     if placement.colocated:
         # Request a whole GPU for each engine and its trainer. The autoscaler adds up fractions of

@@ -236,8 +236,7 @@ class _Training:
             threads_per_worker=place.threads_per_trainer,
             gpus_per_worker=place.gpus_per_trainer,
             gpu_fraction=place.trainer_share or 1.0,
-            # `steering` is a custom Ray resource that the trainers' nodes must have, if any.
-            steering=place.steering,
+            node_resources=place.node_resources,
             nodes=nodes,
             # `places` tells trainers on other nodes where they can fetch the models' files.
             places=places_of(policy, sampler) if sampler else places_of(policy),

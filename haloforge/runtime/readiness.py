@@ -41,9 +41,9 @@ def check_judges(session: Session, problems: Sequence[Problem]) -> None:
     settings = session.settings.verify
     representatives = one_of_each_kind(problems)
     one_per_language = {problem.language or "": problem for problem in problems}
-    # A language that a user defines in a YAML file needs a check. Only those are not `recognised`.
+    # A language that a user defines in a YAML file needs a check. Only those lack patterns.
     has_language_from_file = any(
-        name in LANGUAGES and not LANGUAGES[name].recognised for name in one_per_language
+        name in LANGUAGES and not LANGUAGES[name].has_code_patterns for name in one_per_language
     )
     needs_check = (
         representatives or has_language_from_file or settings.environment or settings.languages

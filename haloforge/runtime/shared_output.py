@@ -13,7 +13,7 @@ from tempfile import NamedTemporaryFile
 from ray.exceptions import RayTaskError
 
 from haloforge.errors import HaloforgeError, InputError, first_line
-from haloforge.runtime.each_node import NodeInfo, name_and_address, on_each
+from haloforge.runtime.each_node import NodeInfo, name_and_address, on_each_node
 from haloforge.store.bucket import Bucket
 from haloforge.store.storage import filesystem
 
@@ -29,10 +29,9 @@ def check_readable(place: str, nodes: Sequence[NodeInfo]) -> set[str]:
     if not nodes:
         return set()
     with _probe_of(place) as probe:
-        results = [*on_each(nodes, partial(why_unreadable, probe))]
-    # `on_each` runs a Ray task on each node. A result is '' if the node could read the probe, and
-    # otherwise the reason or the task's error. Nodes that died or did not respond count neither as
-    # readers nor as faults.
+        results = [*on_each_node(nodes, partial(why_unreadable, probe))]
+    # A result is '' if the node could read the probe, and otherwise the reason or the task's error.
+    # Nodes that died or did not respond count neither as readers nor as faults.
     reader_ids = set()
     names = []
     reasons = []

@@ -19,7 +19,9 @@ def check_problems(settings: Settings, problems: Iterable[Problem]) -> None:
     require_toolchains(settings.verify, problems)
     # Each verifier tests its toolchains when it starts. The toolchains of languages that are
     # defined in YAML files fail most often, so they are also tested here, before Ray starts.
-    from_files = {name for name, language in LANGUAGES.items() if language.compilers[0].from_file}
+    from_files = {
+        name for name, language in LANGUAGES.items() if language.compilers[0].is_from_yaml
+    }
     by_language = {
         str(problem.language): problem for problem in problems if problem.language in from_files
     }

@@ -12,7 +12,7 @@ from haloforge.console.progress import Report
 from haloforge.errors import ResourceError
 from haloforge.model.adapter import installed_versions
 from haloforge.model.precision import torch_build
-from haloforge.runtime.each_node import NodeInfo, alive_nodes, name_of, on_each
+from haloforge.runtime.each_node import NodeInfo, alive_nodes, name_of, on_each_node
 from haloforge.schema import digest
 
 # These errors mean that a node was lost during the check. They say nothing about its versions.
@@ -61,7 +61,7 @@ def check_versions(known: Collection[str], computing: str | None, report: Report
     answered = set()
     faults = []
     # A node's result is its versions, an exception, or None if it did not respond.
-    for node, versions in on_each(nodes, here):
+    for node, versions in on_each_node(nodes, here):
         if versions is None or isinstance(versions, _LOST):
             report.say(f"node {name_of(node)} did not report its package versions")
             continue
@@ -90,7 +90,9 @@ def check_torch_builds(nodes: Sequence[NodeInfo]) -> set[str]:
     """
     # A node that responded returns torch's version and CUDA's version. Other results are errors or
     # None.
-    builds = [(node, build) for node, build in on_each(nodes, torch_build) if type(build) is tuple]
+    builds = [
+        (node, build) for node, build in on_each_node(nodes, torch_build) if type(build) is tuple
+    ]
     for node, (version, cuda) in builds:
         if cuda is None:
             raise ResourceError(

@@ -179,10 +179,9 @@ def _judge_deployment(settings: Settings) -> "Application | None":
     if verify.unsafe_no_sandbox:
         raise InputError("serve.verified_samples needs a sandbox; remove verify.unsafe_no_sandbox")
     pool = fleet(_JUDGES_CPUS, verify)
-    # `steering` reserves a custom Ray resource, which keeps the replicas on the right nodes.
     options = {
         "max_ongoing_requests": 1,
-        "ray_actor_options": {"num_cpus": pool.cpus_per_actor, **pool.steering},
+        "ray_actor_options": {"num_cpus": pool.cpus_per_actor, **pool.node_resources},
         "autoscaling_config": {
             "min_replicas": pool.min_actors,
             "max_replicas": pool.max_actors,
@@ -265,7 +264,7 @@ def llm_config(
             "tool_call_parser": serving.tool_parser or tool_parser or "hermes",
         },
         placement_group_config={
-            "bundle_per_worker": {**gpus, "CPU": cpus_per_worker, **room.steering},
+            "bundle_per_worker": {**gpus, "CPU": cpus_per_worker, **room.node_resources},
             "strategy": "STRICT_PACK",  # All GPUs of an engine must be on one node.
         },
         lora_config={"max_num_adapters_per_replica": serving.max_adapters} if lora_rank else None,

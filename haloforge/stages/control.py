@@ -153,15 +153,14 @@ class Control:
             sft(self.session, self._policy(number - 1), self._folder(number), settings=settings)
 
     def _evaluate(self, number: int) -> None:
-        """Scores a round's model on the same problems as the starting model (`like`). The score is
-        not added to the model card (`on_card`)."""
+        """Scores a round's model on the same problems as the starting model."""
         result = benchmark(
             self.session,
             self._policy(number),
             self._evaluation_folder(number),
             settings=eval_settings(self.session.settings),
             on_card=False,
-            like=self._evaluation_folder(0),
+            compared_with=self._evaluation_folder(0),
         )
         score = CycleScore(number, result)
         self.session.report.say(

@@ -160,8 +160,9 @@ class _Pipeline:
             if stage in ("raft", "control") and _measured_another_policy(output, policy):
                 archive(output)
             base_benchmark = output.with_name("base")
-            # `like` makes this benchmark read its problems as the base model's benchmark did.
-            return benchmark(session, policy, output, settings=settings, like=base_benchmark)
+            return benchmark(
+                session, policy, output, settings=settings, compared_with=base_benchmark
+            )
 
         def on_all_sets() -> Result:
             # The main set comes last, so that its result marks the whole stage as finished.

@@ -31,7 +31,7 @@ from haloforge.tasks.benchmark_problems import (
     with_protocol,
 )
 from haloforge.tasks.demonstrations import reference_answer
-from haloforge.tasks.keys import question_digest, question_of
+from haloforge.tasks.keys import question_digest, question_key
 from haloforge.tasks.problems import training_problems
 from haloforge.tasks.reading_report import say_once
 from haloforge.tasks.sft import read_sft
@@ -223,10 +223,9 @@ def check_pipeline(settings: Settings, fresh: bool = False) -> None:
         _check_no_overlap(trained, problems, setting)
     if settings.raft.eval_prompts is not None:
         validation = read_source(settings.raft.eval_prompts, eval_settings(settings))
-        # `question_of` gives a digest of a problem's prompt.
-        validation_questions = {*map(question_of, validation)}
+        validation_questions = {*map(question_key, validation)}
         for setting, problems in held_out.items():
-            common = len(validation_questions.intersection(map(question_of, problems)))
+            common = len(validation_questions.intersection(map(question_key, problems)))
             if common and is_new:
                 raise InputError(
                     f"raft.eval_prompts and {setting} share {plural(common, 'problem')}, so "
@@ -264,7 +263,7 @@ def _check_no_sft_overlap(
         for problem in problems:
             # The SFT data may ask a problem plainly, or with the instructions for using tools.
             forms = (problem, with_episode_prompt(problem, settings.rollout))
-            if answered.intersection(map(question_of, forms)):
+            if answered.intersection(map(question_key, forms)):
                 leaked.append(problem)
         if leaked:
             first_id = leaked[0].problem_id
@@ -301,4 +300,4 @@ def _check_no_overlap(
 
 def _match_keys(problem: Problem) -> set[str]:
     """Returns the keys by which problems match: the group or id, and a digest of the prompt."""
-    return {problem.group or problem.problem_id, f"{question_of(problem)}"}
+    return {problem.group or problem.problem_id, f"{question_key(problem)}"}

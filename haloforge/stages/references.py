@@ -100,7 +100,7 @@ def write_failed(path: Path, failed: Sequence[ReferenceResult]) -> None:
     A `.jsonl` file also gets the language, outcome and diagnostics. `raft.exclude` and
     `benchmark.exclude` accept both formats.
     """
-    with Outputs([path], never_replaceable).making() as [output]:
+    with Outputs([path], never_replaceable).temporary_paths() as [output]:
         if output.suffix == ".jsonl":
             write_jsonl(output, (result.summary() for result in failed))
         else:

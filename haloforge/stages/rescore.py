@@ -237,7 +237,7 @@ def _assemble(rescoring: Rescoring) -> None:
     schema = VERDICT_SCHEMA.with_metadata({IDENTITY: json.dumps(rescoring.identity)})
     rows = (row.verdict for row in shards.in_order(shards.read_judged(rescoring.work)))
     # The second of the two outputs is the work folder, which is not written here.
-    with rescoring.outputs.making() as [file, _]:
+    with rescoring.outputs.temporary_paths() as [file, _]:
         with pq.ParquetWriter(file, schema, compression="zstd") as writer:
             while group := list(islice(rows, _GROUP_ROWS)):
                 writer.write_table(pa.Table.from_pylist(group, schema=schema))

@@ -92,7 +92,7 @@ def study(runs: Sequence[Settings], results: Path, fresh: bool = False) -> Study
     for settings in runs:
         if settings.seed not in records:
             record = _seed_record(settings, pipeline(_with_model_of(runs[0], settings)))
-            with outputs[settings.seed].making() as [temporary]:
+            with outputs[settings.seed].temporary_paths() as [temporary]:
                 write_lines(temporary, [_as_text(record)])
             records[settings.seed] = record
     return pool([records[settings.seed] for settings in runs], runs[0].benchmark.resamples)

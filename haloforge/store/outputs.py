@@ -136,7 +136,7 @@ class Outputs:
             self._stamps[path] = _stamp(path)
 
     @contextmanager
-    def making(self) -> Iterator[list[Path]]:
+    def temporary_paths(self) -> Iterator[list[Path]]:
         """Yields a temporary path for each output, and moves the files into place on success.
 
         Write each sidecar next to its temporary file. Raises InputError if something else has been

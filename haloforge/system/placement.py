@@ -113,7 +113,7 @@ class Placement:
         return replace(self, engines_sleep=self.colocated, trainer_share=0.0)
 
     @property
-    def steering(self) -> dict[str, float]:
+    def node_resources(self) -> dict[str, float]:
         """The value of Ray's `resources` option that steers engines and trainers to the nodes with
         the custom resource."""
         return _custom_resource(self.resource)
@@ -136,7 +136,7 @@ class Fleet:
     """A custom Ray resource. Verifiers run only on nodes that have it."""
 
     @property
-    def steering(self) -> dict[str, Any]:
+    def node_resources(self) -> dict[str, Any]:
         """The Ray actor options that steer verifiers to the nodes with the custom resource."""
         return {"resources": _custom_resource(self.resource)} if self.resource else {}
 

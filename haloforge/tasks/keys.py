@@ -66,7 +66,7 @@ def question_digest(turns: Sequence[Message]) -> int:
     return digest64(*(" ".join(text.split()) for text in without_tested_names))
 
 
-def question_of(problem: Problem) -> int:
+def question_key(problem: Problem) -> int:
     """Returns the `question_digest` of a problem's prompt, in the form in which the model sees
     it."""
     return question_digest(Task(problem).prompt.turns)
@@ -83,10 +83,10 @@ def known_by(problem: Problem) -> list[int]:
     """Returns the digests that recognise a problem in other data sets: of its question, and of its
     task if it has one."""
     task = task_digest(problem.problem_id)
-    return [question_of(problem)] if task is None else [question_of(problem), task]
+    return [question_key(problem)] if task is None else [question_key(problem), task]
 
 
-def mixed(values: Digests) -> Digests:
+def hash_64(values: Digests) -> Digests:
     """Hashes each value with the output function of SplitMix64 (Steele, Lea and Flood 2014)."""
     values = (values ^ (values >> np.uint64(30))) * np.uint64(0xBF58476D1CE4E5B9)
     values = (values ^ (values >> np.uint64(27))) * np.uint64(0x94D049BB133111EB)
@@ -95,7 +95,7 @@ def mixed(values: Digests) -> Digests:
 
 def ranks(values: Digests, seed: int) -> Digests:
     """Returns sort keys that put `values` in a pseudo-random order, which depends on `seed`."""
-    return mixed(values ^ np.uint64(digest64(seed)))
+    return hash_64(values ^ np.uint64(digest64(seed)))
 
 
 def components(*keys: Digests) -> NDArray[np.int64]:

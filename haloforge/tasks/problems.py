@@ -45,7 +45,7 @@ if TYPE_CHECKING:
 
     from haloforge.config import Settings
 
-BUNDLED = (STARTER, "formulas")
+BUILT_IN_SETS = (STARTER, "formulas")
 """The names of the problem sets that ship with haloforge. Each has a training, a validation and a
 test split."""
 STARTER_SPLITS = ("train", "validation", "test")
@@ -123,7 +123,7 @@ def _read(
     """Reads all problems in `source`. The last two arguments only serve as parts of the cache's
     key, so that a file is read again if it or a database has changed."""
     name, _, split = source.partition("/")
-    if name in BUNDLED and not Path(source).exists():
+    if name in BUILT_IN_SETS and not Path(source).exists():
         bundled = bundled_problems(name, split or "train")
         return tuple(
             with_default_language(problem, language or DEFAULT_LANGUAGE) for problem in bundled

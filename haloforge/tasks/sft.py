@@ -24,7 +24,7 @@ from haloforge.tasks.hermes import as_tags
 from haloforge.tasks.keys import question_digest, task_digest
 from haloforge.tasks.language_request import DEFAULT_LANGUAGE
 from haloforge.tasks.placeholders import PLACEHOLDER_REASON, has_placeholder_question
-from haloforge.tasks.problems import BUNDLED, fixed_subset, read_problems
+from haloforge.tasks.problems import BUILT_IN_SETS, fixed_subset, read_problems
 from haloforge.tasks.reading_report import Notes, with_progress
 from haloforge.tasks.readings import Reading
 from haloforge.tasks.sql.formatting import formatted_conversation, names_database
@@ -61,7 +61,7 @@ def read_sft(
     """
     if source is None:
         return []
-    if source in BUNDLED and not Path(source).exists():
+    if source in BUILT_IN_SETS and not Path(source).exists():
         language = language or DEFAULT_LANGUAGE
         problems = read_problems(source, language, difficulty=difficulty)
         solved = [problem for problem in problems if language in problem.reference]
@@ -173,7 +173,7 @@ def digests_of(
     the public tasks among them (`task_digest`)."""
     questions = {question_digest(row[:-1]) for row in rows}  # The last turn is the answer.
     yield from questions
-    if source is None or (source in BUNDLED and not Path(source).exists()):
+    if source is None or (source in BUILT_IN_SETS and not Path(source).exists()):
         return
     # A conversation has no id, so the ids are looked up in the file.
     file_rows = rows_in(local_path(source))

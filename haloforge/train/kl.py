@@ -35,9 +35,8 @@ class KlPenalty:
     ) -> None:
         self._coefficient = coefficient
         # The starting log-probabilities of all tokens with a loss are stored in one flat tensor.
-        # `_starts` holds the index at which each row begins.
-        self._starts = np.concatenate([[0], np.cumsum(examples.num_trained, dtype=np.int64)])
-        self._logprobs = torch.zeros(int(self._starts[-1]), device=device)
+        self._row_starts = np.concatenate([[0], np.cumsum(examples.num_trained, dtype=np.int64)])
+        self._logprobs = torch.zeros(int(self._row_starts[-1]), device=device)
         for rows, values in logprobs:
             if rows:
                 self._logprobs[self._tokens_of(rows)] = values
@@ -61,7 +60,7 @@ class KlPenalty:
 
     def _tokens_of(self, rows: Sequence[int]) -> Tensor:
         """Returns the indices of these rows' tokens in the flat tensor."""
-        indices = [np.arange(self._starts[row], self._starts[row + 1]) for row in rows]
+        indices = [np.arange(self._row_starts[row], self._row_starts[row + 1]) for row in rows]
         return to_device(np.concatenate(indices), self._logprobs.device)
 
 

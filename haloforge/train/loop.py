@@ -136,11 +136,14 @@ class _Worker:
         """Loads the policy or moves it back to its device, and records its log-probabilities on the
         probe's text before training."""
         job = self._job
-        # `sampled_at` is the sampling temperature, or None if the rows have no log-probabilities.
-        if resident is None and job.sampler is not None and job.objective.sampled_at is not None:
+        if (
+            resident is None
+            and job.sampler is not None
+            and job.objective.sampling_temperature is not None
+        ):
             # The engines must be compared with the policy that sampled, so it is loaded briefly.
             self._resident = self._load(*job.sampler)
-            self._engine_ratio = self._reader.engine_ratio(job.objective.sampled_at)
+            self._engine_ratio = self._reader.engine_ratio(job.objective.sampling_temperature)
             self._resident.destroy()
         if resident is None:
             self._resident = self._load(job.base_path, job.adapter_path, job.objective.teacher)
@@ -173,7 +176,7 @@ class _Worker:
         if self._old_logprob_source:
             self._engine_ratio = self._old_logprob_source.ratio
         else:
-            self._engine_ratio = self._reader.engine_ratio(objective.sampled_at)
+            self._engine_ratio = self._reader.engine_ratio(objective.sampling_temperature)
 
     @property
     def _engine(self) -> Any:

@@ -31,18 +31,19 @@ def lora_config(model: Any, settings: LoraSettings) -> LoraConfig:
     """
     targets: list[str] | str = settings.target_modules
     dropout = settings.dropout
-    # `allowed` has the full names of the layers that may get an adapter.
     if targets == "all-linear":
-        allowed = _default_layers(model)
-        targets = sorted({_short_name(name) for name in allowed})
+        allowed_layers = _default_layers(model)
+        targets = sorted({_short_name(name) for name in allowed_layers})
     else:
-        allowed = [name for name, _ in model.named_modules() if not NOT_LANGUAGE.search(name)]
+        allowed_layers = [
+            name for name, _ in model.named_modules() if not NOT_LANGUAGE.search(name)
+        ]
         targets_experts = has_experts(model) and not _EXPERT_LAYER_NAMES.isdisjoint(targets)
         if targets_experts and dropout == FIRST_DEFAULTS["LoraSettings.dropout"]:
             dropout = 0.0
     # PEFT matches targets by the end of a name, so the other layers with such a name are excluded.
     matches = {name for name, _ in model.named_modules() if _matches_target(name, targets)}
-    unwanted_matches = matches - set(allowed)
+    unwanted_matches = matches - set(allowed_layers)
     excluded = sorted({_pattern_for_all_blocks(name) for name in unwanted_matches})
     return LoraConfig(
         r=settings.rank,

@@ -72,7 +72,7 @@ class Objective:
     """The coefficient of the KL penalty."""
     start: "Policy | None" = None
     """The policy that the KL penalty pulls towards."""
-    sampled_at: float | None = None
+    sampling_temperature: float | None = None
     """The temperature of the samples' log-probabilities, if they have any. An objective without a
     ratio recomputes some of them in the trainer at this temperature, to detect that vLLM sampled
     with the wrong weights."""

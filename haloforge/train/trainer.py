@@ -93,7 +93,7 @@ class TrainRequest:
     gpu_fraction: float = 1.0
     """The fraction of its GPU's memory that each worker may allocate. A trainer that needs more
     then fails itself, instead of the engine beside it."""
-    steering: Mapping[str, float] | None = None
+    node_resources: Mapping[str, float] | None = None
     """Custom Ray resources that each worker reserves, which steer it to certain nodes."""
     nodes: Sequence[str] = ()
     """The id of each worker's node. If this is empty, Ray chooses the nodes."""
@@ -185,7 +185,7 @@ def run_training(request: TrainRequest) -> TrainResult:
         request.settings,
         request.cpus_per_worker,
         request.gpus_per_worker,
-        request.steering,
+        request.node_resources,
         request.nodes,
     )
     job = _make_job(request, data, scaling.use_gpu)
@@ -363,7 +363,7 @@ def _scaling(
     settings: TrainSettings,
     cpus_per_worker: float,
     gpus_per_worker: float,
-    steering: Mapping[str, float] | None = None,
+    node_resources: Mapping[str, float] | None = None,
     nodes: Sequence[str] = (),
 ) -> ScalingConfig:
     """Returns the number of workers and their resources. Raises ResourceError if they do not fit
@@ -383,7 +383,7 @@ def _scaling(
             f"{num_gpus}; lower train.workers"
         )
     gpus = {"GPU": gpus_per_worker} if num_gpus else {}
-    resources = {"CPU": cpus_per_worker, **gpus, **(steering or {})}
+    resources = {"CPU": cpus_per_worker, **gpus, **(node_resources or {})}
     return ScalingConfig(
         num_workers=num_workers,
         use_gpu=bool(gpus),

@@ -60,8 +60,7 @@ def program_of(
     # The format says whether the code is one block, several files, or edits.
     completion_format = format_of(problem)
     problem_language = LANGUAGES.get(language_of(problem.language or "") or "")
-    # `recognised` is true if haloforge has patterns that tell the language's code from prose.
-    has_patterns = problem_language and problem_language.recognised
+    has_patterns = problem_language and problem_language.has_code_patterns
     if is_custom and problem.language and not has_patterns and completion_format.is_one_block:
         return last_block(completion)
     requirements = JUDGES[problem.judge].wanted(problem, language)
@@ -102,7 +101,7 @@ def traits_of(
         language is None
         or is_custom
         or outcome == Outcome.PASSED
-        or not LANGUAGES[language].recognised
+        or not LANGUAGES[language].has_code_patterns
     ):
         return ProgramTraits(program_hash, trivial=False)
     trivial = JUDGES[problem.judge].is_trivial(program.code, language, problem, outcome)

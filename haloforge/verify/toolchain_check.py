@@ -61,7 +61,7 @@ def require_working_toolchain(
     examples: dict[str, str] = {}  # Maps each program to the text that it must print.
     if example:
         examples[example] = "42"
-    elif toolchain.from_file:  # The language file has no example, so an empty program is tried.
+    elif toolchain.is_from_yaml:  # The language file has no example, so an empty program is tried.
         examples[example] = ""
     if with_tests and isinstance(language.with_tests, Appender):
         # The example takes the place of the tests, and is appended to an empty solution.
@@ -112,7 +112,7 @@ def _example_failure(
     if not fault:
         return ""
     # A program may not start other processes unless its language file sets `processes`.
-    if "fork" in fault and toolchain.from_file and not toolchain.processes:
+    if "fork" in fault and toolchain.is_from_yaml and not toolchain.processes:
         fault = f"{fault.strip():.400}; set 'processes' in its language file"
     # An empty program may be invalid in its language. Its failure counts only if the toolchain did
     # not start, or if the same program works outside the sandbox.

@@ -42,7 +42,6 @@ class Workplace:
     def version(self, language: Language) -> str:
         """Returns the version of the language's toolchain. Raises ResourceError if the toolchain is
         not installed."""
-        # `fence` is the language's tag on a code block, such as `python`.
         toolchain = toolchains.select(toolchains.AUTO, language.fence, extracted_language=None)
         assert toolchain
         return toolchains.version(toolchain, self.sandbox.places)

@@ -141,8 +141,9 @@ def _containing(table: Table, text: str, among: Array) -> Array:
     Only the shards that have a row in the mask `among` are searched.
     """
     found = np.zeros(len(table), bool)
-    # `begins` has the first row number of each shard, followed by the total number of rows.
-    for shard, begin, end in zip(table.shards, table.begins, table.begins[1:], strict=False):
+    for shard, begin, end in zip(
+        table.shards, table.shard_starts, table.shard_starts[1:], strict=False
+    ):
         if not among[begin:end].any():
             continue
         for file_kind, column in _SEARCHED_COLUMNS:

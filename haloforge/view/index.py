@@ -119,7 +119,7 @@ class Table:
     """The snapshot's version, which increases whenever the samples change."""
     sources: list[Source]
     shards: list[Shard]
-    begins: Array
+    shard_starts: Array
     """The first row number of each shard, followed by the total number of rows."""
     columns: dict[str, Array]
     """The arrays named in COLUMNS, plus `source` and `rank`.
@@ -135,12 +135,12 @@ class Table:
     """Error messages about the files that could not be read."""
 
     def __len__(self) -> int:
-        return int(self.begins[-1])
+        return int(self.shard_starts[-1])
 
     def place(self, row: int) -> Place:
         """Returns where the sample in `row` is stored."""
-        shard = int(np.searchsorted(self.begins, row, side="right")) - 1
-        return Place(self.shards[shard], row - int(self.begins[shard]))
+        shard = int(np.searchsorted(self.shard_starts, row, side="right")) - 1
+        return Place(self.shards[shard], row - int(self.shard_starts[shard]))
 
     def source(self, row: int) -> Source:
         """Returns the folder that contains the sample in `row`."""
@@ -304,7 +304,7 @@ class Index:
             number=self._table.number + 1 if self._table else 0,
             sources=sources,
             shards=shards,
-            begins=np.concatenate([[0], np.cumsum(sizes)]).astype(np.int64),
+            shard_starts=np.concatenate([[0], np.cumsum(sizes)]).astype(np.int64),
             columns=columns,
             trained=trained,
             dictionary=self._dictionary,

@@ -215,8 +215,7 @@ def row_of_id(
             continue
         row_in_shard = ids.cast(pa.binary()).index(wanted).as_py()
         if row_in_shard >= 0:
-            # `begins` holds the table's first row number for each shard.
-            return int(table.begins[number]) + row_in_shard
+            return int(table.shard_starts[number]) + row_in_shard
     if fault:
         raise fault
     return None

@@ -18,7 +18,7 @@ import torch
 from safetensors.torch import load_file
 
 from haloforge.config import Settings
-from haloforge.model.bases import BUNDLED, resolve_base
+from haloforge.model.bases import CPU_DEFAULT_MODEL, resolve_base
 from haloforge.runtime.session import Session
 from haloforge.train.optimizer_moments import Moments
 from haloforge.train.record import TokenRecord
@@ -35,7 +35,9 @@ def write_model(folder):
 
     from tests.support.builders.tiny import make_tiny_model
 
-    model = AutoModelForCausalLM.from_pretrained(resolve_base(BUNDLED).path, num_hidden_layers=5)
+    model = AutoModelForCausalLM.from_pretrained(
+        resolve_base(CPU_DEFAULT_MODEL).path, num_hidden_layers=5
+    )
     model.resize_token_embeddings(VOCABULARY)
     model.save_pretrained(make_tiny_model(folder))  # for a tokenizer that fits
     return folder

@@ -29,9 +29,9 @@ def rows():
 
 def base_path():
     """The bundled model's folder."""
-    from haloforge.model.bases import BUNDLED, resolve_base
+    from haloforge.model.bases import CPU_DEFAULT_MODEL, resolve_base
 
-    return resolve_base(BUNDLED).path
+    return resolve_base(CPU_DEFAULT_MODEL).path
 
 
 def threads():

@@ -3,10 +3,10 @@
 import sys
 
 from haloforge.errors import HaloforgeError
-from haloforge.model.bases import BUNDLED, resolve_base
+from haloforge.model.bases import CPU_DEFAULT_MODEL, resolve_base
 
 if __name__ == "__main__":
     try:
-        resolve_base(BUNDLED)
+        resolve_base(CPU_DEFAULT_MODEL)
     except HaloforgeError as error:
         sys.exit(f"error: {error}")

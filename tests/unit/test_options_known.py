@@ -115,7 +115,7 @@ def test_ray_takes_the_options_of_engines_trainers_and_verifiers():
     for _, told in on_file():
         validate_actor_options(told["engine_actor"], in_options=True)
         ScalingConfig(**told["trainers"])
-    validate_actor_options(Fleet(1, 2, 0.5, "verifier").steering, in_options=True)
+    validate_actor_options(Fleet(1, 2, 0.5, "verifier").node_resources, in_options=True)
 
 
 def test_an_option_that_ray_does_not_know_is_refused():

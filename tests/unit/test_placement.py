@@ -187,7 +187,7 @@ def test_a_node_s_engines_share_all_its_cores(cores: list[int], engines: int) ->
 def test_a_fleet_has_one_verifier_a_cpu_at_most(settings, least, most):
     found = fleet(8, VerifySettings.model_validate({**settings, "resource": "boxes"}))
     assert found == Fleet(least, most, 4 / most, "boxes")
-    assert 0 < found.steering["resources"]["boxes"] < 1 / 64
+    assert 0 < found.node_resources["resources"]["boxes"] < 1 / 64
 
 
 @pytest.mark.parametrize(

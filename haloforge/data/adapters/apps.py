@@ -19,7 +19,7 @@ import re
 from haloforge.data.adapters.contest import problem_with_tests, with_solution
 from haloforge.files.rows import Row
 from haloforge.schema import digest
-from haloforge.tasks.forms.adapter import Adapted, Adapter, Options, shape, unix
+from haloforge.tasks.forms.adapter import Adapted, Adapter, Options, shape, with_unix_line_ends
 from haloforge.tasks.forms.fields import number, text, texts, wrong
 from haloforge.tasks.forms.verl import APPS_PRELUDE as PRELUDE
 
@@ -42,7 +42,7 @@ TACO = _TACO._replace(
 def adapt(row: Row, options: Options) -> Adapted:
     """Converts a row to a Python problem with its tests and its first solution."""
     solutions = texts(row, "solutions")
-    code = unix(solutions[0]) if solutions else ""
+    code = with_unix_line_ends(solutions[0]) if solutions else ""
     problem = problem_with_tests(row, "question", "input_output", text(row, "starter_code"), code)
     problem_id = _problem_id(row)
     difficulty = text(row, "difficulty") or None

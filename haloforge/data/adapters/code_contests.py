@@ -23,7 +23,7 @@ from haloforge.tasks.forms.adapter import (
     no_problem,
     shape,
     turns,
-    unix,
+    with_unix_line_ends,
 )
 from haloforge.tasks.forms.fields import cases, number, text, texts, unpacked, wrong
 
@@ -104,7 +104,7 @@ def _solutions(row: Row) -> dict[str, str]:
     first: dict[str, str] = {}
     for language, solution in pairs:
         if language in LANGUAGES and isinstance(solution, str):
-            first.setdefault(LANGUAGES[language], unix(solution))  # `unix` fixes the line ends.
+            first.setdefault(LANGUAGES[language], with_unix_line_ends(solution))
     return first
 
 

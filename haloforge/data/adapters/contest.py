@@ -9,7 +9,7 @@ from itertools import takewhile
 from typing import Any
 
 from haloforge.files.rows import Row
-from haloforge.tasks.forms.adapter import Adapted, LeftOut, solved, unix
+from haloforge.tasks.forms.adapter import Adapted, LeftOut, solved, with_unix_line_ends
 from haloforge.tasks.forms.cases import Tests
 from haloforge.tasks.forms.fields import judge_in, text
 from haloforge.tasks.language_request import append_language_request
@@ -69,7 +69,7 @@ def problem_with_tests(
     `code` is a known solution. `function` names the function to call if the tests do not name it.
     """
     statement = text(row, question).strip()
-    starter = unix(starter).strip()
+    starter = with_unix_line_ends(starter).strip()
     # Parse the column `tests` into the problem's fields for testing. The text shows whether the
     # function under test is a method of a class `Solution`.
     judge = judge_in(row, tests, f"{statement}\n{starter or code}", function)

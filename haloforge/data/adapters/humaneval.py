@@ -39,7 +39,6 @@ def adapt(row: Row, options: Options) -> Adapted:
     except (SyntaxError, ValueError) as error:
         # The row is left out, with the error as the reason. "test" is the row's split.
         return no_problem(str(error), "test")
-    # `answer_start` is the fixed beginning of every completion, which opens a code block.
     answer = f"{problem.answer_start}{problem.reference['python'].strip()}\n```"
     fields = problem.model_dump(exclude_defaults=True)
     # Every row belongs to the split `test`, because the whole data set is a benchmark.

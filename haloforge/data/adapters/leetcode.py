@@ -6,7 +6,14 @@ modules and defines functions that build and compare lists and trees.
 """
 
 from haloforge.files.rows import Row
-from haloforge.tasks.forms.adapter import Adapted, Adapter, Options, shape, turns, unix
+from haloforge.tasks.forms.adapter import (
+    Adapted,
+    Adapter,
+    Options,
+    shape,
+    turns,
+    with_unix_line_ends,
+)
 from haloforge.tasks.forms.fields import text, texts
 
 # These are the columns that a row must have, followed by those that it may have.
@@ -23,7 +30,7 @@ def adapt(row: Row, options: Options) -> Adapted:
     The column `query` is the question, and `completion` is the correct code. The result also holds
     an SFT conversation, whose answer is the column `response`.
     """
-    prelude = unix(text(row, "prompt"))  # `unix` converts CRLF line ends.
+    prelude = with_unix_line_ends(text(row, "prompt"))
     question = text(row, "query").strip()
     problem = {
         "problem_id": f"leetcode/{text(row, 'task_id')}",
@@ -32,9 +39,9 @@ def adapt(row: Row, options: Options) -> Adapted:
         "language": "python",
         "prelude": prelude,
         # The tests run in a different process from the solution, so both need the prelude.
-        "test_code": f"{prelude}\n\n{unix(text(row, 'test'))}",
+        "test_code": f"{prelude}\n\n{with_unix_line_ends(text(row, 'test'))}",
         "entry_point": text(row, "entry_point").strip(),
-        "reference": {"python": unix(text(row, "completion"))},
+        "reference": {"python": with_unix_line_ends(text(row, "completion"))},
         "difficulty": text(row, "difficulty") or None,
         "tags": texts(row, "tags"),
     }

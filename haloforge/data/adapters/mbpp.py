@@ -24,7 +24,7 @@ from haloforge.tasks.forms.adapter import (
     shape,
     solved,
     turns,
-    unix,
+    with_unix_line_ends,
 )
 from haloforge.tasks.forms.fields import text, texts, wrong
 from haloforge.tasks.suites.evalplus import mbpp_plus
@@ -56,10 +56,10 @@ def adapt(row: Row, options: Options) -> Adapted:
     reveal every name that the tests call."""
     if "base_input" in row:
         return _adapt_evalplus_release(row)
-    code = unix(text(row, "solution" if "solution" in row else "code"))
+    code = with_unix_line_ends(text(row, "solution" if "solution" in row else "code"))
     question = text(row, "text" if "text" in row else "prompt")
     setup = [text(row, "test_setup_code"), *texts(row, "test_imports")]
-    setup = [unix(part) for part in setup if part.strip()]
+    setup = [with_unix_line_ends(part) for part in setup if part.strip()]
     try:
         asserts = texts(row, "test_list") if "test_list" in row else asserts_of(text(row, "tests"))
         test_code = _test_code(row, [*setup, *asserts])
@@ -109,7 +109,6 @@ def _adapt_evalplus_release(row: Row) -> Adapted:
     benchmark has for chat models."""
     [task] = mbpp_plus([row], INSTRUCT)
     problem = task.model_dump(exclude_defaults=True, exclude={"problem_id"})
-    # `answer_start` is the fixed beginning of every completion, which opens a code block.
     answer = f"{task.answer_start}{task.reference['python'].strip()}\n```"
     return _adapted(row, problem, turns(task.prompt or "", answer))
 

@@ -115,7 +115,7 @@ def keep(wanted: Wanted, answers: Answers, output: Path | Outputs, judging: Judg
     rejected_slots = [slot for slot in answered if slot.request in rejected]
     reasons = Counter(rejected[slot.request].kind for slot in rejected_slots)
     counts = Kept(read=len(answered), rows=len(answered) - len(rejected_slots), left_out=reasons)
-    with output.making() as temporary_paths:
+    with output.temporary_paths() as temporary_paths:
         kept_file = temporary_paths[0]
         rejected_file = temporary_paths[1]
         write_lines(kept_file, (_output_line(problem, wanted) for problem in remaining_problems()))

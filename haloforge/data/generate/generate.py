@@ -16,7 +16,7 @@ from haloforge.config import Settings
 from haloforge.config.generate import ASKING
 from haloforge.console.progress import Report
 from haloforge.data.generate.filtering import Judging, Kept, Wanted, keep
-from haloforge.data.generate.slots import WORDING, messages
+from haloforge.data.generate.slots import PROMPT_VERSION, messages
 from haloforge.data.generate.topic import Topic, find_topic, topics
 from haloforge.data.lines import Purpose
 from haloforge.data.sidecar import outputs_with_sidecars
@@ -79,8 +79,7 @@ class Plan:
             "topic_digest": self.topic.digest,
             "model": self.backend.model,
             "seed": self.settings.seed,
-            # `WORDING` is the version of the prompts that are sent to the LLM.
-            "wording": WORDING,
+            "wording": PROMPT_VERSION,
             # Settings that only affect how requests are sent, such as retries, are left out.
             "generate": identity_of(self.settings.generate, ASKING),
         }

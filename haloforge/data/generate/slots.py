@@ -9,7 +9,7 @@ from haloforge.data.generate.topic import Topic
 from haloforge.languages import LANGUAGES
 from haloforge.schema import Message, digest
 
-WORDING = 1
+PROMPT_VERSION = 1
 """The version of this module's prompts. It is stored with a run, so that the run cannot be resumed
 with other prompts."""
 _SYSTEM_PROMPT = (

@@ -61,7 +61,7 @@ class Written:
             "licence": None,
             "read": num_problems + sum(left_out.values()),
         }
-        with self._outputs.making() as [*paths, archive]:
+        with self._outputs.temporary_paths() as [*paths, archive]:
             write_archive(archive, files)
             write_sidecar(archive, **about, filters={RULE: "project"}, left_out={}, rows=0)
             for name, path, problems in zip(("train", "test"), paths, parts, strict=True):

@@ -42,7 +42,6 @@ class TracingMiner(Miner):
             files=files,
             # A function's body must have no copy in this text, which a solution could read.
             readable=searchable([*files.values(), *frozen.generated]),
-            # `count` counts the tokens of a text, to check the two limits below.
             count=mining.count,
             prompt_tokens=choices.prompt_tokens,
             answer_tokens=choices.answer_tokens,

@@ -77,15 +77,14 @@ def _type_for(values: Sequence[Any], annotation: ast.expr | None) -> Type:
     return infer_type(values)
 
 
-def infer_type(values: Sequence[Any], depth: int = MAX_DEPTH) -> Type:
+def infer_type(values: Sequence[Any], levels_left: int = MAX_DEPTH) -> Type:
     """Returns the narrowest type that fits all `values`. If there are no values, as for the items
     of a list that is always empty, the type is `int`. Raises NotPortableError if no type fits."""
-    # `depth` is the number of levels of nesting that are still allowed.
-    if not depth:
+    if not levels_left:
         raise NotPortableError("an argument or a result in its tests is nested too deeply")
     present = [value for value in values if value is not None]
     if len(present) < len(values):
-        return optional(infer_type(present, depth - 1))
+        return optional(infer_type(present, levels_left - 1))
     if not values:
         return INT
     classes = {type(value) for value in values}
@@ -93,17 +92,17 @@ def infer_type(values: Sequence[Any], depth: int = MAX_DEPTH) -> Type:
         if classes <= allowed:
             return scalar
     if classes == {dict}:
-        keys = infer_type([key for value in values for key in value], depth - 1)
+        keys = infer_type([key for value in values for key in value], levels_left - 1)
         if keys not in KEY_TYPES:
             raise NotPortableError("a dictionary has keys that are neither integers nor strings")
         items = [item for value in values for item in value.values()]
-        return Type("dict", (keys, infer_type(items, depth - 1)))
+        return Type("dict", (keys, infer_type(items, levels_left - 1)))
     if classes <= {list, tuple}:
-        return _sequence_type(values, are_tuples=classes == {tuple}, depth=depth - 1)
+        return _sequence_type(values, are_tuples=classes == {tuple}, levels_left=levels_left - 1)
     raise MixedTypesError
 
 
-def _sequence_type(values: Sequence[Any], are_tuples: bool, depth: int) -> Type:
+def _sequence_type(values: Sequence[Any], are_tuples: bool, levels_left: int) -> Type:
     """Returns a list type or a tuple type for lists and tuples. Short tuples of one length become a
     tuple type. Anything else becomes a list, unless the items have mixed types and all values have
     the same length."""
@@ -111,9 +110,11 @@ def _sequence_type(values: Sequence[Any], are_tuples: bool, depth: int) -> Type:
     has_one_length = len(lengths) == 1 and 0 not in lengths
     if not (are_tuples and has_one_length and max(lengths) <= _LONGEST_PLAIN_TUPLE):
         try:
-            item = infer_type([item for value in values for item in value], depth)
+            item = infer_type([item for value in values for item in value], levels_left)
             return Type("list", (item,), is_python_tuple=are_tuples)
         except MixedTypesError:
             if not has_one_length:
                 raise
-    return Type("tuple", tuple(infer_type(members, depth) for members in zip(*values, strict=True)))
+    return Type(
+        "tuple", tuple(infer_type(members, levels_left) for members in zip(*values, strict=True))
+    )

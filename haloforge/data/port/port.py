@@ -84,7 +84,7 @@ def port(
     add_inputs = prompt == "source"
     findings = _findings(problems, add_inputs, settings, progress_file)
     result = Ported(output, len(problems), is_test_data)
-    with outputs.making() as [path]:
+    with outputs.temporary_paths() as [path]:
         num_rows = write_jsonl(
             path, _rows(zip(problems, findings, strict=True), languages, prompt, result)
         )

@@ -24,7 +24,7 @@ from haloforge.tasks.problems import starter_problems
 from haloforge.tasks.suites import PREFIX, SUITES, each_problem, suite_of
 from haloforge.verify.extraction.extract import extract
 
-BUNDLED = f"{STARTER}/test"
+STARTER_TEST_SET = f"{STARTER}/test"
 
 
 class Benchmarks(NamedTuple):
@@ -42,7 +42,7 @@ def load_benchmarks(settings: Settings, against: Sequence[str]) -> Benchmarks:
 
     Raises InputError if a source in `against` cannot be read.
     """
-    tasks = {BUNDLED: _tasks(starter_problems("test"))}
+    tasks = {STARTER_TEST_SET: _tasks(starter_problems("test"))}
     tasks |= {name: _user_tasks(name, settings) for name in against}
     missing = {}
     # Some suites can be filtered by their problems' dates. A leaked task matters whatever its date,

@@ -22,7 +22,7 @@ import numpy as np
 import numpy.typing as npt
 
 from haloforge.data.validate.words import I64, U64, Hashed
-from haloforge.tasks.keys import mixed
+from haloforge.tasks.keys import hash_64
 
 SHINGLE = 5  # The number of words in a shingle.
 BANDS = 16
@@ -60,7 +60,7 @@ def signatures(shingles: Hashed, rows: int) -> Signatures:
     """Computes the MinHash signatures of `rows` texts from the 64-bit hashes of their shingles."""
     top_bytes = np.zeros((rows, VALUES), np.uint8)
     bands = np.zeros((rows, BANDS), np.uint32)
-    # `owners` gives each shingle's row. The shingles of one row are adjacent.
+    # The shingles of one row are adjacent.
     has_shingles = np.isin(np.arange(rows), shingles.owners)
     rows_with_shingles, row_starts = np.unique(shingles.owners, return_index=True)
     hashes = (shingles.values >> np.uint64(32)).astype(np.uint32)
@@ -73,7 +73,7 @@ def signatures(shingles: Hashed, rows: int) -> Signatures:
     for band in range(BANDS):
         band_hash = np.zeros(len(rows_with_shingles), np.uint64)
         for values in minima[band * IN_BAND : (band + 1) * IN_BAND]:
-            band_hash = mixed(band_hash + values)  # `mixed` is a 64-bit hash function.
+            band_hash = hash_64(band_hash + values)
         bands[rows_with_shingles, band] = (band_hash >> np.uint64(32)).astype(np.uint32)
     return Signatures(kept=top_bytes, bands=bands, any=has_shingles)
 

@@ -84,7 +84,7 @@ def ids_output(path: Path, others: Sequence[str | Path | None], fresh: bool) -> 
 
 def write_ids(output: Outputs, ids: Sequence[str]) -> None:
     """Writes the ids as `raft.exclude` reads them: one per line, or as rows in a `.jsonl` file."""
-    with output.making() as [path]:
+    with output.temporary_paths() as [path]:
         as_rows = output.paths[0].suffix.lower() == ".jsonl"
         write_lines(path, [json.dumps({"problem_id": name}) if as_rows else name for name in ids])
 
@@ -111,7 +111,7 @@ def write_good_and_bad_rows(
         output = outputs_with_sidecars(
             [output, rejected_path(output)], origin_of(files), _SIDECAR_KEY
         )
-    with output.making() as paths:
+    with output.temporary_paths() as paths:
         left_out = _write(paths, output.paths[0].absolute().parent, files, blocks, found)
         fields = {**come_from, "filters": filters, "seed": None, "read": len(found)}
         num_good = len(found) - left_out.total()

@@ -78,7 +78,7 @@ def probes(problem: Problem) -> Iterator[Program]:
     elif judge.appends_tests and problem.language in LANGUAGES:
         # The tests are code in the problem's language, and are appended to the solution.
         language = str(problem.language)
-        yield EMPTY, language, LANGUAGES[language].empty
+        yield EMPTY, language, LANGUAGES[language].empty_solution
         yield from _stubs_with_braces(problem, language)
 
 
@@ -113,19 +113,18 @@ def _constants(tests: str) -> list[ast.expr]:
     """Returns the constants for probes to return: None, True, False, and the first literal that a
     test expects. The literal exposes tests that all expect the same value."""
     values: list[ast.expr] = [ast.Constant(value) for value in (None, True, False)]
-    # `sides` collects the operands of the tests' comparisons, some of which are expected results.
-    sides: list[ast.expr] = []
+    operands: list[ast.expr] = []
     with suppress(*UNPARSED):
         # Generated tests may embed their calls as pairs of arguments and result.
         for call in stored_calls(tests)[:1]:
             expected_result = call[1]
-            sides.append(parse_expression(repr(expected_result)))
+            operands.append(parse_expression(repr(expected_result)))
     for node in ast.walk(parse_module(tests)):
         if isinstance(node, ast.Assert) and isinstance(node.test, ast.Compare):
-            sides += [*node.test.comparators, node.test.left]
+            operands += [*node.test.comparators, node.test.left]
         elif isinstance(node, ast.Call) and getattr(node.func, "attr", "").endswith("Equal"):
-            sides += node.args[:2]
-    for side in sides:
+            operands += node.args[:2]
+    for side in operands:
         with suppress(*UNPARSED, TypeError):
             # This raises an error unless the side is a literal.
             ast.literal_eval(side)

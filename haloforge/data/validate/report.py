@@ -130,7 +130,7 @@ def _token_statistics(results: Results, model: str, max_length: int) -> dict[str
 def write_report(path: Path | Outputs, report: Findings) -> None:
     """Writes the report as JSON. The file appears only when it is complete."""
     outputs = Outputs([path], is_report) if isinstance(path, Path) else path
-    with outputs.making() as [temporary]:
+    with outputs.temporary_paths() as [temporary]:
         write_lines(temporary, [json.dumps(report, ensure_ascii=False, indent=2)])
 
 

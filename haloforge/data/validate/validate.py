@@ -22,7 +22,7 @@ from haloforge.data.validate.stage import BATCH, MAX_FILES, Checks
 from haloforge.data.validate.weak_tests import find_weak
 from haloforge.errors import InputError
 from haloforge.files.streams import list_files, tables_of, with_progress
-from haloforge.model.bases import BUNDLED
+from haloforge.model.bases import CPU_DEFAULT_MODEL
 from haloforge.model.policy import resolve_policy
 from haloforge.store.outputs import Outputs
 
@@ -59,14 +59,13 @@ def validate(
     benchmarks and with the files in `against`. Raises InputError if the files cannot be read or
     have no rows, or if `model` cannot be found.
     """
-    # `Outputs` are paths that have been checked, so that they overwrite no unrelated file.
     if isinstance(output, Path):
         outputs, _ = outputs_of(files, against, fix=output, report=None)
     else:
         outputs = output
     # These fields record the origin, revision and licence of the input files for the outputs.
     origin_fields = lineage(origin_of(files), files) if outputs is not None else {}
-    base = resolve_policy(model or BUNDLED).base
+    base = resolve_policy(model or CPU_DEFAULT_MODEL).base
     benchmarks = Benchmarks({}, {})
     index = None
     if rules.contamination:

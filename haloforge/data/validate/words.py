@@ -11,7 +11,7 @@ from typing import NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from haloforge.tasks.keys import mixed
+from haloforge.tasks.keys import hash_64
 
 U64 = npt.NDArray[np.uint64]
 I64 = npt.NDArray[np.int64]
@@ -58,8 +58,7 @@ def words(texts: Sequence[str]) -> Hashed:
     # In `joined`, one space comes before each text.
     text_starts = np.cumsum([1, *(len(text) + 1 for text in encoded)])
     owners = np.searchsorted(text_starts, begins, side="right") - 1
-    # `mixed` scrambles the bits of each hash, so that similar words get unrelated hashes.
-    return Hashed(mixed(hashes), owners)
+    return Hashed(hash_64(hashes), owners)
 
 
 def _polynomial_hashes(letters: U64, begins: I64, ends: I64) -> U64:
@@ -87,7 +86,7 @@ def grams(found: Hashed, size: int) -> Hashed:
     text_of_first_word = found.owners[:count]
     text_of_last_word = found.owners[size - 1 : size - 1 + count]
     in_one_text = text_of_first_word == text_of_last_word
-    return Hashed(mixed(hashes[in_one_text]), text_of_first_word[in_one_text])
+    return Hashed(hash_64(hashes[in_one_text]), text_of_first_word[in_one_text])
 
 
 def _powers(base: np.uint64, count: int) -> U64:

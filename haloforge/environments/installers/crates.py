@@ -103,7 +103,7 @@ class Crates:
         if any((folder / _CHECKSUMS).is_file() for folder in folders):
             # The crates are already vendored. They are copied here, because `cargo vendor` would
             # delete the user's copies.
-            redirects = {"crates-io": {"replace-with": "vendored-sources"}}
+            vendor_config = {"crates-io": {"replace-with": "vendored-sources"}}
             for package, folder in zip(packages, folders, strict=True):
                 if not (folder / _CHECKSUMS).is_file():
                     raise InputError(
@@ -117,11 +117,10 @@ class Crates:
                 )
         else:
             words = ("vendor", "--respect-source-config", str(target / "vendor"))
-            redirects = tomllib.loads(self._run(project, *words))["source"]
+            vendor_config = tomllib.loads(self._run(project, *words))["source"]
             # The entry with the vendor folder's path is dropped, because it differs by machine.
-            del redirects["vendored-sources"]
-        # `redirects` is the part of Cargo's config that sends downloads to the vendor folder.
-        (target / SOURCES).write_text(json.dumps(redirects))
+            del vendor_config["vendored-sources"]
+        (target / SOURCES).write_text(json.dumps(vendor_config))
         shutil.copyfile(project / LOCK, target / LOCK)
 
     def _compile(self, crate: Path, target: Path) -> dict[str, str]:

@@ -191,10 +191,9 @@ class PythonProject:
         )
         lines += [line for line in optional if name_of(line) not in required_names]
         for file in files:
-            # `flattened` expands included files. Paths in the project's own files must lead into
-            # the copy.
+            # Paths in the project's own files must lead into the copy.
             is_inside = file.resolve().parent == self._original
-            lines += requirements.flattened(
+            lines += requirements.with_includes_expanded(
                 [f"-r {file}"], self._folder if is_inside else file.parent
             )
         return requirements.without_local(lines, self._packages)

@@ -67,7 +67,7 @@ class Chosen:
         for path in requirement_files(package.folder):
             name = str(path.relative_to(package.folder))
             if names.fullmatch(re.sub(r"requirements|\.txt", "", name).strip("-_./")):
-                self.lines += flattened([f"-r {name}"], package.folder)
+                self.lines += with_includes_expanded([f"-r {name}"], package.folder)
                 self.sources.append(name)
 
     def requirements(self, package: Package) -> list[str]:
@@ -94,7 +94,7 @@ def for_tests(package: Package, python: tuple[int, ...]) -> Chosen:
     chosen = Chosen(
         extras=[name for name in extras if name in package.extras],
         groups=[name for name in map(name_of, tox["dependency_groups"]) if name in package.groups],
-        lines=[*flattened(tox["deps"], package.folder)],
+        lines=[*with_includes_expanded(tox["deps"], package.folder)],
         sources=["tox"] if tox["deps"] else [],
     )
     chosen.add_named(package, _TESTS)
@@ -139,7 +139,9 @@ def requirement_files(folder: Path) -> list[Path]:
     return sorted(path for glob in _REQUIREMENT_GLOBS for path in folder.glob(glob))
 
 
-def flattened(lines: Iterable[str], folder: Path, above: Sequence[Path] = ()) -> Iterator[str]:
+def with_includes_expanded(
+    lines: Iterable[str], folder: Path, above: Sequence[Path] = ()
+) -> Iterator[str]:
     """Yields the lines of a requirements file, with included files expanded and with local paths
     made absolute. `above` holds the files that are being expanded, which prevents a cycle."""
     for line in lines:
@@ -155,7 +157,7 @@ def flattened(lines: Iterable[str], folder: Path, above: Sequence[Path] = ()) ->
                 yield f"{option} {path}"
             elif path not in above:
                 text = _COMMENT_OR_CONTINUATION.sub("", text_of(path))
-                yield from flattened(lines_of(text), folder, [*above, path])
+                yield from with_includes_expanded(lines_of(text), folder, [*above, path])
         elif local := _LOCAL_PATH.fullmatch(line):
             local_path, extras = local.groups(default="")
             yield f"{(folder / local_path.strip()).resolve()}{extras}"
@@ -165,7 +167,7 @@ def flattened(lines: Iterable[str], folder: Path, above: Sequence[Path] = ()) ->
 
 def local_folders(files: Iterable[Path], folder: Path) -> list[Path]:
     """Returns the local folders that these requirements files install."""
-    lines = flattened((f"-r {path}" for path in files), folder)
+    lines = with_includes_expanded((f"-r {path}" for path in files), folder)
     paths = (Path(line.partition("[")[0]) for line in lines if line.startswith("/"))
     return [*filter(Path.is_dir, paths)]
 

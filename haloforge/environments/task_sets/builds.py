@@ -66,7 +66,7 @@ class Builder:
         self._faults: dict[str, str] = {}  # Why each build failed, or "" if it succeeded.
         self.stop = Event()
 
-    def fault_of(self, build: Build) -> str:
+    def try_building(self, build: Build) -> str:
         """Builds the environment if necessary. Returns the reason if the build failed, and
         otherwise an empty string."""
         with self._locks.setdefault(build.name, Lock()):
@@ -116,7 +116,6 @@ class Builder:
                     self._places, python=build.python or provide_python(python_version, log)
                 ),
                 say=partial(print, file=log, flush=True),
-                # `RecipeProject` installs the project as the recipe says.
                 project_type=partial(RecipeProject, recipe=recipe, log=log, stop=self.stop),
                 stop=self.stop,
             )

@@ -103,7 +103,7 @@ class Checker:
 
     def _check_with(self, build: Build | None, task: PlannedTask, row: Row) -> Readiness:
         """Builds the environment if necessary, and judges the task's reference patch in it."""
-        if build and (fault := self._builder.fault_of(build)):
+        if build and (fault := self._builder.try_building(build)):
             return task.result(Cause.NO_ENVIRONMENT, fault)
         name = build.name if build else row["environment"]
         try:

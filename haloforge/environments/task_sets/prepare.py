@@ -102,8 +102,7 @@ def prepare_tasks(
         # removes duplicate builds and keeps their order.
         builds = {task.build: None for task in tasks if task.build and not checker.known(task)}
         with report.stage("environments", len(builds), "environments") as stage:
-            # `fault_of` builds the environment, and returns the reason if that fails.
-            for build, fault in pool.map(builder.fault_of, builds):
+            for build, fault in pool.map(builder.try_building, builds):
                 if fault:
                     report.warn(
                         f"warning: {build.name}: this environment could not be built, so its "

@@ -64,7 +64,7 @@ class RecipeProject(PythonProject):
         else:
             pins = [line for line in recipe.packages if "==" in line]
             file = self._first_existing(recipe.requirement_files)
-            lines = requirements.flattened([f"-r {file}"] if file else [], folder)
+            lines = requirements.with_includes_expanded([f"-r {file}"] if file else [], folder)
             self._install_lines([*_ALWAYS_IN_CONDA, *recipe.packages, *lines], pins=pins)
             if file := self._first_existing(recipe.conda_files):
                 self._add_from_conda(file, pins)
@@ -105,7 +105,7 @@ class RecipeProject(PythonProject):
         lines = [line for package in self._packages for line in package.requires]
         extras = self._packages[0].extras
         lines += [line for name in self._installs.extras for line in extras.get(name_of(name), ())]
-        lines += requirements.flattened(self._installs.lines, self._folder)
+        lines += requirements.with_includes_expanded(self._installs.lines, self._folder)
         if not self._recipe.names_test_libraries:
             # The recipe names no test libraries, so take them from the project's test dependencies
             # and from the optional dependencies that its tests import.

@@ -18,7 +18,7 @@ from haloforge.languages.calls.python import PythonHarness
 from haloforge.languages.calls.rust import RustHarness
 
 HARNESSES: dict[str, Harness] = {
-    harness.language.fence: harness  # `fence` is the language's name in Markdown, such as `cpp`.
+    harness.language.fence: harness
     for harness in (
         CppHarness(),
         RustHarness(),

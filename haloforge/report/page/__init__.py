@@ -82,8 +82,8 @@ def write_page(run: Path, fresh: bool = False) -> Written:
             "written; restore the folder, and run `halo-forge report`"
         )
     # Check the path again, because the running job may have written a report in the meantime.
-    # `making` yields a temporary file, which replaces the report when the block ends.
-    with Outputs([path], _is_report, fresh).making() as [temporary]:
+    # `temporary_paths` yields a temporary file, which replaces the report when the block ends.
+    with Outputs([path], _is_report, fresh).temporary_paths() as [temporary]:
         temporary.write_text(text, "utf-8")
     return Written(path, warnings)
 

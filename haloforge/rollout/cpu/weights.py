@@ -19,9 +19,8 @@ class CpuWeights(ExpertRepacker):
     def merge_adapter(self: Any, base: str, adapter: str, dtype: str) -> None:
         """Merges the adapter into the base model and loads the result, one matrix at a time."""
         update = Update.of(Path(base), Path(adapter))
-        # `unbiased` rounds to bfloat16 stochastically. Rounding to the nearest value would undo the
-        # adapter's small changes.
-        tensors = merged_tensors(Path(base), update, dtype, unbiased=True)
+        # Rounding to the nearest value would undo the adapter's small changes.
+        tensors = merged_tensors(Path(base), update, dtype, stochastic=True)
         self.reload_weights(weights_iterator=tensors)
 
     def share_equal_rows(self: Any) -> None:

@@ -146,7 +146,8 @@ def turns(question: str, answer: str) -> list[Message]:
 
 def fenced(code: str, language: str | None) -> str:
     """Returns `code` as a fenced Markdown block."""
-    return f"```{language if language in LANGUAGES else ''}\n{trimmed(unix(code))}\n```"
+    tag = language if language in LANGUAGES else ""
+    return f"```{tag}\n{trimmed(with_unix_line_ends(code))}\n```"
 
 
 def solved(prompt: str, code: str, language: str = "python") -> list[Message] | LeftOut:
@@ -157,10 +158,10 @@ def solved(prompt: str, code: str, language: str = "python") -> list[Message] | 
 
 def unfenced(code: str) -> str:
     """Returns `code` without the Markdown fences that some data sets put around it."""
-    block = re.fullmatch(r"\s*```[^\n]*\n(.*?)\n?```\s*", unix(code), re.DOTALL)
-    return block[1] if block else unix(code)
+    block = re.fullmatch(r"\s*```[^\n]*\n(.*?)\n?```\s*", with_unix_line_ends(code), re.DOTALL)
+    return block[1] if block else with_unix_line_ends(code)
 
 
-def unix(text: str) -> str:
+def with_unix_line_ends(text: str) -> str:
     """Returns `text` with Unix line ends."""
     return text.replace("\r\n", "\n")

@@ -16,7 +16,7 @@ from typing import Any
 from haloforge.errors import InputError
 from haloforge.files.rows import Row
 from haloforge.schema import Problem
-from haloforge.tasks.forms.adapter import Adapted, LeftOut, no_problem, turns, unix
+from haloforge.tasks.forms.adapter import Adapted, LeftOut, no_problem, turns, with_unix_line_ends
 from haloforge.tasks.forms.fields import text, texts, unpacked, wrong
 from haloforge.tasks.forms.swe_commands import ListedTests, Tests
 from haloforge.tasks.forms.swe_repositories import CLONES, Repository
@@ -132,7 +132,7 @@ def adapt(row: Row) -> Adapted:
     fallback_prompt = "\n".join(["These tests fail:", *tests.fail_to_pass[:_MAX_TESTS_IN_PROMPT]])
     fields |= asdict(tests) | {
         "problem_id": text(row, "instance_id"),
-        "prompt": unix(text(row, "problem_statement")).strip() or fallback_prompt,
+        "prompt": with_unix_line_ends(text(row, "problem_statement")).strip() or fallback_prompt,
         "judge": "patch",
         "test_patch": test_patch or None,
         "permissions": [*tests.permissions],

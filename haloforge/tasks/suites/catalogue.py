@@ -95,8 +95,8 @@ _MBPP = Suite(
 
 def _multipl_e(language: Language) -> Suite:
     """Returns the suite of MultiPL-E for one language. MultiPL-E translates HumanEval, and
-    `language.multipl_e` lists the language's names in its data."""
-    name_in_multipl_e = language.multipl_e[0]
+    `language.multipl_e_names` lists the language's names in its data."""
+    name_in_multipl_e = language.multipl_e_names[0]
     return Suite(
         name=f"multipl-e-{language.fence}",
         title=f"MultiPL-E, HumanEval in {language.name}",
@@ -192,6 +192,6 @@ _ALL = (
             top_p=0.95,
         ),
     ),
-    *(_multipl_e(each) for each in LANGUAGES.values() if each.multipl_e),
+    *(_multipl_e(each) for each in LANGUAGES.values() if each.multipl_e_names),
 )
 SUITES = {suite.name: suite for suite in _ALL}

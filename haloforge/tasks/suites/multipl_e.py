@@ -8,7 +8,7 @@ from haloforge.languages import LANGUAGES
 from haloforge.schema import Problem
 from haloforge.tasks.suites.protocol import Style
 
-BY_NAME = {name: each.fence for each in LANGUAGES.values() for name in each.multipl_e}
+BY_NAME = {name: each.fence for each in LANGUAGES.values() for name in each.multipl_e_names}
 """Maps MultiPL-E's name for a language to haloforge's name."""
 LIMITS = {"wall_s": 15}  # Each program may run for this many seconds.
 

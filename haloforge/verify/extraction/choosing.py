@@ -89,8 +89,7 @@ def chosen_block(found: Sequence[Block], language: Language, called: frozenset[s
     if not helper_codes:
         return best.block
     code = "\n".join([*helper_codes, best.block.code])
-    # `one_file` turns several concatenated source files into one valid file.
-    return replace(best.block, code=language.one_file(code) if language.one_file else code)
+    return replace(best.block, code=language.merge_files(code) if language.merge_files else code)
 
 
 def _helpers(candidates: Sequence[_Candidate], index: int) -> list[_Candidate]:

@@ -178,8 +178,8 @@ def extract(completion: str, language: str | None, wanted: Wanted = PROGRAM) -> 
         (replace(block, code=_dedented(block.code, lang, wanted)), lang)
         for block, lang in code_blocks[-MOST_BLOCKS:]
     ]
-    # A language that is not `recognised` has no syntax patterns, so generic ones choose the block.
-    if candidates and language and not LANGUAGES[language].recognised:
+    # Generic patterns choose the block for a language that has none of its own.
+    if candidates and language and not LANGUAGES[language].has_code_patterns:
         best = chosen_block([block for block, _ in candidates], LANGUAGES[language], wanted.names)
         # If the prompt ends by opening a function that the block lacks, the block is its body.
         is_body = wanted.given.rstrip().endswith("{") and not definitions(best.code) & wanted.names
@@ -325,7 +325,7 @@ def block_language(block: Block, expected: str | None) -> str | None:
     tag_language = language_of(block.tag)
     is_neutral = block.tag.lower() in NEUTRAL_TAGS
     # No patterns recognise this language, so only the block's tag can identify it.
-    if expected and not LANGUAGES[expected].recognised:
+    if expected and not LANGUAGES[expected].has_code_patterns:
         if tag_language == expected or (is_neutral and not COMMAND.match(block.code)):
             return expected
         return None
@@ -355,7 +355,7 @@ def _same_family(one: str, other: str) -> bool:
 def _extract_unfenced(text: str, wanted_language: str | None, wanted: Wanted) -> Extracted | None:
     """Extracts code from text without fences. The code runs from the first to the last line that
     looks like code, or is the body of the function that the prompt begins."""
-    if wanted_language and not LANGUAGES[wanted_language].recognised:
+    if wanted_language and not LANGUAGES[wanted_language].has_code_patterns:
         return whole_text_as_code(text, wanted_language)
     lines = text.split("\n")
     for language in [wanted_language] if wanted_language else LANGUAGES:

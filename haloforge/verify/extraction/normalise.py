@@ -99,7 +99,7 @@ def _significant_space(language: Language, gap: str, before: str, after: str) ->
         lines = re.sub(r"#[^\n]*", "", gap).replace("\\\n", " ").split("\n")
         if len(lines) > 1:
             return f"\n{lines[-1]}" if after else "\n"
-    elif language.line_ends:  # A newline can end a statement, as in Go and JavaScript.
+    elif language.newline_ends_statement:  # A newline can end a statement, as in Go and JavaScript.
         if "\n" in gap:
             return "\n"
         if before + after == "<-":  # Without its space, `< -` would be Go's channel operator.

@@ -47,7 +47,8 @@ _KEYWORD_AND_NAME = re.compile(
 _IMPORT = re.compile(r"\s*(?:from|import)\b")
 # Matches a Python string or comment, and captures a string's prefix, such as `f`.
 _PYTHON_STRING_OR_COMMENT = re.compile(
-    rf"(?:\b([bfruBFRU]{{1,2}})(?=[\"']))?(?:{LANGUAGES['python'].hidden.pattern})", re.S
+    rf"(?:\b([bfruBFRU]{{1,2}})(?=[\"']))?(?:{LANGUAGES['python'].strings_and_comments.pattern})",
+    re.S,
 )
 # Matches the include of a library header, such as `#include <vector>`.
 _INCLUDE = re.compile(r"^[ \t]*\#[ \t]*include[ \t]*<", re.M)
@@ -113,8 +114,7 @@ def _may_end_statement(line: str, language: str) -> bool:
     line = line.strip()
     if line.endswith("\\") or line.startswith("@"):
         return False
-    # `line_ends` is true for languages in which a newline can end a statement.
-    if LANGUAGES[language].line_ends or line.startswith("#"):
+    if LANGUAGES[language].newline_ends_statement or line.startswith("#"):
         return True
     return line.endswith((";", "}"))
 
@@ -206,10 +206,10 @@ def joined(parts: list[str], language: str) -> str:
         # Local headers are not included, because their content is in the other parts.
         code = _LOCAL_HEADER.sub("", code)
     # Some languages have a function that makes concatenated files valid as one file.
-    if language and len(parts) > 1 and (one_file := LANGUAGES[language].one_file):
-        return one_file(code)
-    # `heads` matches the lines that must be at the top of a file. They move there, without repeats.
-    head_pattern = LANGUAGES[language].heads if language else None
+    if language and len(parts) > 1 and (merge_files := LANGUAGES[language].merge_files):
+        return merge_files(code)
+    # They move there, without repeats.
+    head_pattern = LANGUAGES[language].top_lines if language else None
     head_lines = list(dict.fromkeys(head_pattern.findall(code))) if head_pattern else []
     if head_pattern is None or not head_lines:
         return code

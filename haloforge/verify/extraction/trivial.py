@@ -9,7 +9,7 @@ this fraction, training has failed. There are three checks:
 - `defines_nothing` finds code blocks that are so empty that they count as no code at all.
 
 They search a language's `masked` code, in which strings and comments are blanked out. The
-language's patterns `prints` and `reads` match its statements for output and input.
+language's patterns `writes_output` and `reads_input` match its statements for output and input.
 """
 
 import re
@@ -79,7 +79,9 @@ def is_trivial(code: str, language: str, reads_input: bool) -> bool:
     """
     syntax = LANGUAGES[language]
     text = syntax.masked(code)
-    return not syntax.prints.search(text) or (reads_input and not syntax.reads.search(text))
+    return not syntax.writes_output.search(text) or (
+        reads_input and not syntax.reads_input.search(text)
+    )
 
 
 def defines_nothing(code: str, language: str) -> bool:
@@ -101,7 +103,7 @@ def does_nothing(code: str, language: str) -> bool:
     text = _PLACEHOLDER.sub(" ", _active_code(code, language))
     defined_names = set(head_pattern.findall(text))
     text = head_pattern.sub("{", text)
-    if syntax.prints.search(text):
+    if syntax.writes_output.search(text):
         return False
     library_calls = set(_CALL.findall(text)) - defined_names - set(_KEYWORD.split("|"))
     if library_calls:

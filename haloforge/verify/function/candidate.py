@@ -106,7 +106,9 @@ class Server:
         self.records: dict[int, Any] = {}  # Copies of the tests' named tuple classes, by number.
         self.turn = RLock()  # A thread holds this lock while it exchanges messages with the tests.
         self.depth = 0  # The number of nested requests that are being served.
-        self.implicit = True  # Implicit imports are on unless the source contains OWN_IMPORTS.
+        self.implicit_imports = (
+            True  # Implicit imports are on unless the source contains OWN_IMPORTS.
+        )
         self.printed = Printed()
         # The original values of names that the tests have patched, by module and name.
         self.replaced: dict[tuple[str, str], Any] = {}
@@ -209,7 +211,7 @@ class Server:
         if the solution does not compile."""
         with io.FileIO(SOURCE) as file:
             source = file.read()
-        self.implicit = OWN_IMPORTS.encode() not in source
+        self.implicit_imports = OWN_IMPORTS.encode() not in source
         start = time.monotonic()
         code = None
         failure = None
@@ -277,7 +279,7 @@ class Server:
         tests, such as `ListNode`, which the solution may use."""
         # The extra names are added as builtins, so that they do not hide the solution's definitions
         # and do not become part of its module.
-        if self.implicit:
+        if self.implicit_imports:
             vars(builtins).update(implicit_names(code))
         if classes:
             exec(classes, {"__name__": "tests"}, vars(builtins))

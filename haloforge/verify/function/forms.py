@@ -47,8 +47,7 @@ def run_tests(tester: Tester) -> None:
     source = tester.client.reading.source
     num_asserts = sum(isinstance(node, ast.Assert) for node in tree.body)
     # Tests in the style of HumanEval define `check(candidate)`, which the judge must call.
-    # `implicit` is true if the tests may use the solution's names without importing them.
-    calls_check = tester.implicit and has_check(tree, tester.entry_point)
+    calls_check = tester.implicit_imports and has_check(tree, tester.entry_point)
     # The number of tests is estimated first, in case the solution fails before they are collected.
     estimate = num_asserts + int(calls_check) + count_named(tree.body)
     tester.report(total=estimate or 1)
@@ -85,7 +84,7 @@ def new_module(tester: Tester, name: str) -> ModuleType:
     module.__file__ = os.path.abspath(TESTS)
     sys.modules["tests"] = sys.modules["__main__"] = module
     sys.argv = [TESTS]
-    if tester.implicit:  # The tests may use the solution's names without importing them.
+    if tester.implicit_imports:  # The tests may use the solution's names without importing them.
         add_free_names(tester, vars(module))
     # Test runners that the file starts must raise an error if a test fails.
     make_runners_raise(tester.client.reading.source)
@@ -242,7 +241,7 @@ def main() -> None:
         if entry_point:
             tester.modules.add(entry_point)
         tester.entry_point = ""
-        tester.implicit = False
+        tester.implicit_imports = False
     if os.path.exists(PYTEST):  # The judge has provided pytest as a zip file.
         sys.path[:0] = [PYTEST, ""]
     # Tests may limit a call's time with an alarm. The handler allows extra time on a busy machine.

@@ -59,7 +59,7 @@ class Tester:
         self.given = given
         """The source of helper functions that the tests take from the problem instead of the
         solution."""
-        self.implicit = True
+        self.implicit_imports = True
         """Whether the tests may use the solution's names without importing them."""
         self.recorded = 0
         """The number of tests that have been reported so far."""

@@ -127,7 +127,7 @@ def compile_answer(
     program: bytes | None = None
     if result.clean:  # A compiler prints what it has built to standard output.
         build_output = source if toolchain.interpreted else result.stdout
-        if not toolchain.from_file:
+        if not toolchain.is_from_yaml:
             program = build_output
         elif command:  # The build has printed a whole folder as a tar archive.
             built_folder = built_files(build_output, limits.file_mb * MIB)
@@ -172,7 +172,7 @@ def _run_compiler(
     """Runs the compile command. If a function on its own fails for lack of `main`, it is built
     again in a way that needs none."""
     # The sandbox links /proc/self/exe to this program, by which tools find their own files.
-    executable = toolchain.tools[0] if toolchain.from_file else toolchain.executable
+    executable = toolchain.tools[0] if toolchain.is_from_yaml else toolchain.executable
     result = sandbox.run(command, files, b"", limits, executable)
     missing_main_error = toolchain.no_main
     if function_alone and missing_main_error and missing_main_error in result.stderr:
@@ -225,7 +225,7 @@ def _compile_command(toolchain: Toolchain, code: str, tag: str, function_alone: 
     elif toolchain.language == "cpp":
         year = standard(code, tag)  # This is the C++ standard that the code needs.
         command[-1] = command[-1].replace(STANDARD, f"-std=gnu++{year}")
-    if function_alone and not toolchain.from_file:
+    if function_alone and not toolchain.is_from_yaml:
         is_whole_program = program_likeness(code, toolchain.language) == WHOLE_PROGRAM
         if not is_whole_program:
             command[-1] = _without_main(command[-1], toolchain)

@@ -136,8 +136,7 @@ def _is_test_failure(
     # Tests that run to their end may report a failure by their exit status alone.
     failed_at_end = reached_end and result.exit_code is not None and not uses_harness
     # A shell script with `set -e` exits silently with status 1 at its first failed test.
-    # `from_file` marks the languages that are defined in a YAML file, which include the shells.
-    script_failed = toolchain.from_file and result.exit_code == 1 and not result.stderr
+    script_failed = toolchain.is_from_yaml and result.exit_code == 1 and not result.stderr
     return bool(assertion_failed or failed_at_end or script_failed)
 
 

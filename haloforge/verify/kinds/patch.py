@@ -41,18 +41,19 @@ class PatchJudge(ProjectJudge):
         depends_on = [project.version, problem.model_dump(include={*JUDGED_BY, "reference"})]
         changes: Changes = {}
         notes: list[str] = []
-        # `without_changes` is the judgement to give if there turns out to be nothing to test.
         try:
             # The draft is the project with the completion's edits applied. Its notes describe the
             # edits that were skipped.
             draft = project.draft(answer.code)
             changes = draft.changes
             notes = [*dict.fromkeys(draft.notes)]
-            without_changes = Judgement(
+            judgement_if_unchanged = Judgement(
                 Outcome.NO_CODE, diagnostics="the completion changes nothing"
             )
         except EditError as error:
-            without_changes = Judgement(Outcome.COMPILE_ERROR, diagnostics=f"{NOT_APPLIED}{error}")
+            judgement_if_unchanged = Judgement(
+                Outcome.COMPILE_ERROR, diagnostics=f"{NOT_APPLIED}{error}"
+            )
 
         # The baseline is measured even if there is nothing to test, so that a broken problem is
         # never blamed on the completion.
@@ -60,7 +61,7 @@ class PatchJudge(ProjectJudge):
             baseline = _baseline(project, context.key("baseline", depends_on), context)
             if isinstance(baseline, Judgement):
                 return baseline
-            return project.judge_changes(changes, baseline) if changes else without_changes
+            return project.judge_changes(changes, baseline) if changes else judgement_if_unchanged
 
         if len(notes) > _MAX_NOTES:
             notes[_MAX_NOTES:] = [f"and {len(notes) - _MAX_NOTES} more"]

@@ -277,7 +277,7 @@ class ProgramJudge(CallingJudge):
 
     def _names_called(self, test_code: str, entry_point: str, language: str) -> Iterable[str]:
         # If haloforge has no syntax patterns for the language, any word of the tests may be a name.
-        if not LANGUAGES[language].recognised:
+        if not LANGUAGES[language].has_code_patterns:
             return {*re.findall(r"\w+", test_code)} - definitions(test_code)
         return undefined_names_in(test_code, language)
 

@@ -85,8 +85,10 @@ class BuildCache:
         if added_or_removed:
             # A new header may shadow an old header of the same name, so treat that one as changed.
             names = {Path(path).name for path in added_or_removed}
-            # `LISTING` is a pseudo-input for outputs that depend on which files exist.
-            changed |= {main.LISTING, *(path for path in unchanged if Path(path).name in names)}
+            changed |= {
+                main.SET_OF_FILES,
+                *(path for path in unchanged if Path(path).name in names),
+            }
         valid = (outputs for inputs, outputs in self._groups if inputs.isdisjoint(changed))
         return self._outputs(valid, times=dict.fromkeys(unchanged, _OLD_MTIME_NS))
 

@@ -33,7 +33,7 @@ from haloforge.verify.project.runner import (
     with_tmpdir,
 )
 from haloforge.verify.project.warming import cmake as warming
-from haloforge.verify.project.warming.main import LISTING
+from haloforge.verify.project.warming.main import SET_OF_FILES
 from haloforge.verify.storage.trees import Tree, file_digests, file_text
 from haloforge.verify.toolchains.environment import CMAKE_SOURCES
 from haloforge.verify.workplaces import Workplace
@@ -181,7 +181,7 @@ class CTest(Runner):
                 "configure": ["/bin/sh", "-c", _CONFIGURE, name],
                 "build": ["/bin/sh", "-c", build],
                 "sources": [*tree],
-                "listing": LISTING,
+                "listing": SET_OF_FILES,
             },
             launch=setup,
         )

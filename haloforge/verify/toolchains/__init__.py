@@ -46,7 +46,7 @@ class Toolchain(Compiler):
 
     From `Compiler`, it inherits the commands `version`, `compile` and `run`, and these fields:
 
-    - `from_file` says whether a language file defines the toolchain.
+    - `is_from_yaml` says whether a language file defines the toolchain.
     - `warning` is the text that marks a warning in the compiler's output.
     - `flags_after` is the text in the build script after which extra flags are inserted.
     - `check` is a further command that the source must pass, such as a linter.
@@ -69,14 +69,14 @@ class Toolchain(Compiler):
     def program(self) -> str:
         """The name under which the built program is placed in the sandbox that runs it."""
         # A language file's build gives a whole folder, for which the special name TREE stands.
-        if self.from_file:
+        if self.is_from_yaml:
             return TREE
         return self.source if self.interpreted else "program"
 
     @property
     def opens_descriptors(self) -> bool:
         """Whether this toolchain's programs open pipes by their names in /dev/fd, as shells do."""
-        return self.from_file and Path(self.run[0]).name in ("bash", "zsh", "ksh")
+        return self.is_from_yaml and Path(self.run[0]).name in ("bash", "zsh", "ksh")
 
     def warned(self, compilation: RunResult) -> bool:
         """Returns whether the compiler gave a warning. Truncated diagnostics count as a warning,
@@ -88,7 +88,7 @@ class Toolchain(Compiler):
         that takes flags."""
         if not flags:
             return self
-        if self.from_file and self.compile:
+        if self.is_from_yaml and self.compile:
             return replace(self, compile=(*self.compile, *flags))
         if not self.flags_after:
             raise InputError(
@@ -156,8 +156,7 @@ def without_shortcut(row: Toolchain) -> Toolchain:
 def has_only_mono() -> bool:
     """Returns whether this machine compiles C# with Mono instead of .NET."""
     toolchain = select(AUTO, "csharp", None)
-    # `lacks` is set if a component that ordinary programs need is not installed.
-    return bool(toolchain and as_installed(toolchain).lacks and shutil.which("mcs"))
+    return bool(toolchain and as_installed(toolchain).missing_component and shutil.which("mcs"))
 
 
 @functools.lru_cache(maxsize=64)
@@ -261,7 +260,7 @@ def version(row: Toolchain, places: Places = DEFAULT_PLACES) -> str:
     try:
         text = output_of([program, *version_command[1:]], environment)
     except ResourceError as error:
-        if not row.from_file:
+        if not row.is_from_yaml:
             raise ResourceError(error.reason, advice=_install_advice(row)) from error
         # The program has no --version option, so a digest of its file identifies it.
         text = f"({digest(Path(program).read_bytes().hex())[:8]})"

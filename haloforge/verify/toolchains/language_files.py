@@ -13,7 +13,7 @@ from pydantic import ValidationError
 from haloforge.errors import InputError
 from haloforge.files.jsonl import first_fault
 from haloforge.files.specs import read_spec, yaml_text
-from haloforge.languages import LANGUAGES, SHIPPED, register
+from haloforge.languages import BUILT_IN_NAMES, LANGUAGES, register
 from haloforge.languages.file import LanguageFile
 from haloforge.verify.toolchains import AUTO, configured, language_of, select
 
@@ -64,9 +64,8 @@ def _check_tags(file: LanguageFile, origin: str) -> None:
     """Raises InputError if the file uses a tag of a built-in language. The exception is that it may
     replace a built-in language that is itself defined by a language file."""
     for tag in (file.fence, *file.tags):
-        # `SHIPPED` has the names of the built-in languages.
-        owner = next((name for name in SHIPPED if tag in LANGUAGES[name].tags), None)
-        if owner and not (owner == file.fence and LANGUAGES[owner].compilers[0].from_file):
+        owner = next((name for name in BUILT_IN_NAMES if tag in LANGUAGES[name].tags), None)
+        if owner and not (owner == file.fence and LANGUAGES[owner].compilers[0].is_from_yaml):
             raise InputError(
                 f"{origin}: '{tag}' already names the built-in language {LANGUAGES[owner].name}; "
                 f"to add flags or a check to that language, write 'extends: {owner}'"

@@ -73,7 +73,9 @@ class Verifiers:
             "max_concurrency": IN_FLIGHT + self._max_episodes,
             "scheduling_strategy": "SPREAD",
         }
-        actor: ActorHandle = ray.remote(VerifierActor).options(**options, **fleet.steering).remote()
+        actor: ActorHandle = (
+            ray.remote(VerifierActor).options(**options, **fleet.node_resources).remote()
+        )
         return actor
 
     def release(self) -> None:

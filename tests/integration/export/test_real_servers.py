@@ -12,7 +12,7 @@ from transformers import AutoModelForCausalLM, AutoTokenizer, LlamaTokenizer
 from haloforge.console.progress import Report
 from haloforge.errors import InputError
 from haloforge.export.export import export_gguf
-from haloforge.model.bases import BUNDLED, resolve_base
+from haloforge.model.bases import CPU_DEFAULT_MODEL, resolve_base
 from haloforge.model.policy import resolve_policy
 from haloforge.model.tokenizer import with_tool_calls
 from haloforge.tasks.chat import render, render_prompt
@@ -51,7 +51,9 @@ def exported(policy, output, quantization="F16"):
 def trained(tmp_path_factory):
     """The real small model with an adapter and a system prompt, and its file."""
     folder = tmp_path_factory.mktemp("trained")
-    adapter = random_adapter(resolve_base(BUNDLED).path, folder / "a", 0, std=0.005, system=SYSTEM)
+    adapter = random_adapter(
+        resolve_base(CPU_DEFAULT_MODEL).path, folder / "a", 0, std=0.005, system=SYSTEM
+    )
     policy = resolve_policy(str(adapter))
     return policy, exported(policy, folder / "m.gguf")
 

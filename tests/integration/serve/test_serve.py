@@ -11,7 +11,7 @@ import psutil
 import pytest
 from openai import OpenAI
 
-from haloforge.model.bases import BUNDLED
+from haloforge.model.bases import CPU_DEFAULT_MODEL
 from tests.support.builders.adapters import random_adapter
 from tests.support.processes import family, living, names, wait_until
 from tests.support.servers.serving import answer_of, served
@@ -27,9 +27,9 @@ TOKENS = 12
 def adapters(tmp_path_factory):
     """`one`, trained with a system prompt, `two`, and `large`, of a higher rank."""
     folder = tmp_path_factory.mktemp("adapters")
-    random_adapter(BUNDLED, folder / "one", 1, std=0.1, system=SYSTEM)
-    random_adapter(BUNDLED, folder / "two", 2, std=0.1)
-    random_adapter(BUNDLED, folder / "large", 3, rank=40)
+    random_adapter(CPU_DEFAULT_MODEL, folder / "one", 1, std=0.1, system=SYSTEM)
+    random_adapter(CPU_DEFAULT_MODEL, folder / "two", 2, std=0.1)
+    random_adapter(CPU_DEFAULT_MODEL, folder / "large", 3, rank=40)
     return folder
 
 
@@ -71,33 +71,38 @@ def streamed(client, model):
 
 def test_a_token_streams_and_other_adapters_answer_by_name(client, run, adapters):
     listed = [model.id for model in client.models.list().data]
-    assert listed == ["latest", "cycle_1_final", "two", BUNDLED]
+    assert listed == ["latest", "cycle_1_final", "two", CPU_DEFAULT_MODEL]
     by_name = {name: streamed(client, name) for name in listed}
     expected = {
         "cycle_1_final": answer_of(run / "cycle_1_final", QUESTION, TOKENS),
         "two": answer_of(adapters / "two", QUESTION, TOKENS),
-        BUNDLED: answer_of(BUNDLED, QUESTION, TOKENS),
+        CPU_DEFAULT_MODEL: answer_of(CPU_DEFAULT_MODEL, QUESTION, TOKENS),
     }
     assert {name: by_name[name][0] for name in expected} == expected
     assert len(set(expected.values())) == 3, "adapters that say the same show nothing"
     assert by_name["latest"][:2] == by_name["cycle_1_final"][:2]
-    assert by_name[BUNDLED][1] == BUNDLED
-    assert re.fullmatch(rf"{BUNDLED}:two:[0-9a-f]{{12}}", by_name["two"][1])
+    assert by_name[CPU_DEFAULT_MODEL][1] == CPU_DEFAULT_MODEL
+    assert re.fullmatch(rf"{CPU_DEFAULT_MODEL}:two:[0-9a-f]{{12}}", by_name["two"][1])
     assert by_name["two"][2] > 1, "it came in pieces"
 
 
 def test_editors_and_agents_are_answered(client):
-    model = client.models.retrieve(BUNDLED)
+    model = client.models.retrieve(CPU_DEFAULT_MODEL)
     assert model.model_extra and 4096 < model.model_extra["max_model_len"] < 8192, "what memory has"
-    asked = {"model": BUNDLED, "messages": QUESTION, "temperature": 0}
+    asked = {"model": CPU_DEFAULT_MODEL, "messages": QUESTION, "temperature": 0}
     for most in (4096, 100_000):
         with client.chat.completions.create(**asked, max_tokens=most, stream=True) as stream:
             assert next(iter(stream)).choices
-        completed = {"model": BUNDLED, "prompt": "def add(", "max_tokens": most, "stream": True}
+        completed = {
+            "model": CPU_DEFAULT_MODEL,
+            "prompt": "def add(",
+            "max_tokens": most,
+            "stream": True,
+        }
         with client.completions.create(**completed) as stream:
             assert next(iter(stream)).choices
     twice = client.chat.completions.create(**asked, max_tokens=TOKENS, n=2)
-    expected = streamed(client, BUNDLED)[0]
+    expected = streamed(client, CPU_DEFAULT_MODEL)[0]
     assert [choice.message.content for choice in twice.choices] == [expected] * 2
 
     city = {"type": "object", "properties": {"city": {"enum": ["Oslo"]}}, "required": ["city"]}
@@ -114,7 +119,7 @@ def test_editors_and_agents_are_answered(client):
 
 def test_an_answer_is_judged_by_the_tests_of_its_request(client):
     question = [{"role": "user", "content": "Repeat this code:\n```python\nprint(42)\n```"}]
-    asked = {"model": BUNDLED, "messages": question, "temperature": 0, "max_tokens": 40}
+    asked = {"model": CPU_DEFAULT_MODEL, "messages": question, "temperature": 0, "max_tokens": 40}
     for printed, passed in (("42", True), ("41", False)):
         tests = {"language": "python", "tests": [{"stdin": "", "stdout": printed}]}
         answer = client.chat.completions.create(**asked, extra_body={"verify": tests})
@@ -205,7 +210,7 @@ def test_it_is_asked_for_data(server, tmp_path, monkeypatch, here):
     output = tmp_path / "data.jsonl"
     monkeypatch.setenv("HALOFORGE_API_KEY", KEY)
     command = ["data", "generate", "--topic", "python_testing", "--output", output]
-    command += ["--backend", server.address, "--model", BUNDLED, "--count", "3"]
+    command += ["--backend", server.address, "--model", CPU_DEFAULT_MODEL, "--count", "3"]
     command += ["--set", "generate.answer_tokens=64"]
 
     done = here(*command)
@@ -239,7 +244,7 @@ def test_a_dead_engine_is_replaced(server, client):
 
 def test_it_ends_when_it_is_told_to_after_its_answer_and_leaves_nothing(server, client):
     started = family(server.process.pid)
-    asked = {"model": BUNDLED, "messages": QUESTION, "max_tokens": 100, "stream": True}
+    asked = {"model": CPU_DEFAULT_MODEL, "messages": QUESTION, "max_tokens": 100, "stream": True}
     stream = client.chat.completions.create(**asked, extra_body={"min_tokens": 100})
     next(stream)
     server.process.terminate()  # as Ctrl-C

@@ -7,7 +7,7 @@ import pytest
 import haloforge
 from haloforge.doctor.judging import check_toolchain
 from haloforge.errors import ResourceError
-from haloforge.languages import LANGUAGES, SHIPPED
+from haloforge.languages import BUILT_IN_NAMES, LANGUAGES
 from haloforge.sandbox.places import Places
 from haloforge.tasks import language_request
 from haloforge.tasks.problems import read_problems
@@ -41,7 +41,7 @@ FUNCTIONS["b"] = FUNCTIONS["c"]
 @pytest.fixture(autouse=True)
 def forget_languages():
     yield
-    for name in LANGUAGES.keys() - SHIPPED:
+    for name in LANGUAGES.keys() - BUILT_IN_NAMES:
         del LANGUAGES[name]
 
 

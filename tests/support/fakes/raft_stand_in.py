@@ -150,7 +150,7 @@ class Run:
         )
         finish_training(work, target, base, info, "A card.\n")
 
-    def benchmark(self, session, policy, output, settings, on_card, like):
+    def benchmark(self, session, policy, output, settings, on_card, compared_with):
         """What the scores say of the cycle whose folder this is in."""
         if output.parent.name == f"cycle_{self.benchmark_dies_in}":
             raise InfraError("an engine died")
@@ -188,7 +188,7 @@ def watched(run, results, monkeypatch, **raft):
     """What watches a run whose start and cycles have these results, and where it keeps each."""
     folders, left = [], iter(results)
 
-    def benchmark(session, policy, output, settings, on_card, like):
+    def benchmark(session, policy, output, settings, on_card, compared_with):
         assert not on_card
         folders.append(output)
         return next(left)

@@ -18,7 +18,7 @@ ours = written_as("ours.*")
 
 
 def write(path, text="ours\n", fresh=False):
-    with Outputs([path], ours, fresh).making() as [made]:
+    with Outputs([path], ours, fresh).temporary_paths() as [made]:
         made.write_text(text)
 
 
@@ -76,11 +76,11 @@ def test_what_came_meanwhile_stays(tmp_path):
             path.write_text(before)
         first, second, third = (Outputs([path], ours) for _ in range(3))
         for outputs, text in ((first, "ours first"), (second, "ours first")):
-            with outputs.making() as [made]:
+            with outputs.temporary_paths() as [made]:
                 made.write_text(text)
         with (
             pytest.raises(InputError, match="written there while this command ran"),
-            third.making() as [made],
+            third.temporary_paths() as [made],
         ):
             made.write_text("ours third")
         assert path.read_text() == "ours first" and names(tmp_path) == ["out.txt"]
@@ -89,7 +89,10 @@ def test_what_came_meanwhile_stays(tmp_path):
 def test_nothing_is_touched_where_writing_fails(tmp_path):
     path = tmp_path / "out.txt"
     path.write_text("mine")
-    with pytest.raises(OSError), Outputs([path], never_replaceable, fresh=True).making() as [made]:
+    with (
+        pytest.raises(OSError),
+        Outputs([path], never_replaceable, fresh=True).temporary_paths() as [made],
+    ):
         made.write_text("half")
         raise OSError("no space")
     assert path.read_text() == "mine" and names(tmp_path) == ["out.txt"]

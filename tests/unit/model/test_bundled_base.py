@@ -8,9 +8,9 @@ from haloforge.errors import ResourceError
 from haloforge.model import bases, former_default
 from haloforge.model.adapter import AdapterInfo
 from haloforge.model.bases import (
-    BUNDLED,
     BUNDLED_HUB_ID,
     BUNDLED_REVISION,
+    CPU_DEFAULT_MODEL,
     at_revision,
     files_digest,
     resolve_base,
@@ -53,10 +53,14 @@ My own note.
 
 
 def test_it_is_the_hub_s_model_at_one_revision():
-    base = resolve_base(BUNDLED)
-    assert (base.name, base.public_id, base.digest) == (BUNDLED, BUNDLED_HUB_ID, BUNDLED_REVISION)
-    assert at_revision(BUNDLED, base.digest) == BUNDLED
-    assert at_revision(BUNDLED, FORMER_DIGEST) == FORMER_DEFAULT_MODEL
+    base = resolve_base(CPU_DEFAULT_MODEL)
+    assert (base.name, base.public_id, base.digest) == (
+        CPU_DEFAULT_MODEL,
+        BUNDLED_HUB_ID,
+        BUNDLED_REVISION,
+    )
+    assert at_revision(CPU_DEFAULT_MODEL, base.digest) == CPU_DEFAULT_MODEL
+    assert at_revision(CPU_DEFAULT_MODEL, FORMER_DIGEST) == FORMER_DEFAULT_MODEL
 
 
 def test_a_run_on_the_copy_resumes_on_it(tmp_path, tiny_model, monkeypatch):
@@ -64,17 +68,21 @@ def test_a_run_on_the_copy_resumes_on_it(tmp_path, tiny_model, monkeypatch):
     (tmp_path / "base").mkdir()
     (tmp_path / "base/run.json").write_text(json.dumps({"policy": FORMER_DIGEST}))
     for run in (tmp_path, tmp_path / "base"):
-        policy = policy_of_run(BUNDLED, run)
+        policy = policy_of_run(CPU_DEFAULT_MODEL, run)
         assert (policy.name, policy.base.name, policy.base.path) == (
-            BUNDLED,
+            CPU_DEFAULT_MODEL,
             FORMER_DEFAULT_MODEL,
             tiny_model,
         )
-    assert policy_of_run(BUNDLED, tmp_path / "new").digest == BUNDLED_REVISION
+    assert policy_of_run(CPU_DEFAULT_MODEL, tmp_path / "new").digest == BUNDLED_REVISION
 
 
 def test_an_old_card_stops_naming_the_hub_s_model(tmp_path):
-    known = {"base": BUNDLED, "base_public_id": BUNDLED_HUB_ID, "base_digest": FORMER_DIGEST}
+    known = {
+        "base": CPU_DEFAULT_MODEL,
+        "base_public_id": BUNDLED_HUB_ID,
+        "base_digest": FORMER_DIGEST,
+    }
     info = AdapterInfo(**known, stage="sft", parent="", chat_template="")
     (tmp_path / "haloforge.json").write_text(info.model_dump_json())
     (tmp_path / "adapter_config.json").write_text("{}")
@@ -108,7 +116,7 @@ def test_its_digest_outlives_a_new_transformers(tmp_path):
 
 
 def test_an_adapter_on_it_names_the_model_on_the_hub(tmp_path):
-    adapter = random_adapter(BUNDLED, tmp_path / "adapter", 0, rank=1)
+    adapter = random_adapter(CPU_DEFAULT_MODEL, tmp_path / "adapter", 0, rank=1)
     config = json.loads((adapter / "adapter_config.json").read_text())
     assert config["base_model_name_or_path"] == "HuggingFaceTB/SmolLM2-135M-Instruct"
     assert config["revision"] == BUNDLED_REVISION

@@ -79,7 +79,7 @@ def minutes(name):
 def machine(name):
     """GB of memory and of disk of the fullest node."""
     found = planned(name)
-    memory = max(host.most[1] for host in found.memory.hosts)
+    memory = max(host.peak_phase[1] for host in found.memory.hosts)
     disk = max(sum(items.values()) for items in found.disks)
     return f"{memory / GB:.0f}", f"{disk / GB:.0f}"
 

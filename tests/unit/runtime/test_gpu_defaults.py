@@ -96,7 +96,9 @@ def test_training_that_runs_out_of_memory_is_tried_again_with_less(
 def test_a_cpu_build_of_torch_on_a_node_with_gpus_is_refused(monkeypatch, cuda):
     node = {"NodeID": "1", "NodeName": "a100", "Resources": {"CPU": 8.0, "GPU": 1.0}}
     monkeypatch.setattr(nodes, "alive_nodes", lambda: [node])
-    monkeypatch.setattr(versions, "on_each", lambda asked, _: [(n, ("2.13", cuda)) for n in asked])
+    monkeypatch.setattr(
+        versions, "on_each_node", lambda asked, _: [(n, ("2.13", cuda)) for n in asked]
+    )
     cluster = nodes.Nodes(load_settings(), Report())
     cluster.check_torch_builds()
     if cuda:

@@ -50,7 +50,7 @@ def test_a_small_gpu_that_is_hidden_from_ray_does_not_count(monkeypatch):
         ray.remote(num_cpus=0, name=question.__qualname__)(question)  # as nodes are asked
         return [(node, [24.0, 4.0]) for node in nodes]
 
-    monkeypatch.setattr("haloforge.runtime.memory.on_each", answered)
+    monkeypatch.setattr("haloforge.runtime.memory.on_each_node", answered)
     node = node_of({"CPU": 8.0, "GPU": 1.0, "memory": 64 * GB})
     [found] = with_gpu_memory([({"NodeID": "a"}, node)])
     assert found.gpu_memory_gb == 24

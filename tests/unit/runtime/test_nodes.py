@@ -75,8 +75,8 @@ def test_a_driver_s_head_has_no_part_and_the_named_nodes_alone_compute(cloud):
     cloud.there += [CPUS, JUDGES]
     placed = find_placement("ray.compute_resource=gpu")
     assert placed.cpus_per_engine + placed.cpus_per_trainer <= CPUS["CPU"]
-    assert placed.steering == {"gpu": 0.001}
-    assert find_placement().steering == {}
+    assert placed.node_resources == {"gpu": 0.001}
+    assert find_placement().node_resources == {}
     judges = find_fleet("verify.resource=verifier")
     assert judges.max_actors == JUDGES["CPU"]
     assert not cloud.asked

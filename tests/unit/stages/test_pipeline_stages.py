@@ -34,8 +34,8 @@ def began(monkeypatch):
     def trains(name):
         return lambda session, start, output: began.append((name, start.name)) or policy(name)
 
-    def benchmark(session, policy, output, settings, like):
-        assert like == output.with_name("base")
+    def benchmark(session, policy, output, settings, compared_with):
+        assert compared_with == output.with_name("base")
         if settings is None:
             began.append((output.name, policy.name))
         source = (settings or session.settings).benchmark.prompts

@@ -7,7 +7,7 @@ import pytest
 import torch
 from transformers import AutoModelForCausalLM
 
-from haloforge.model.bases import BUNDLED, resolve_base
+from haloforge.model.bases import CPU_DEFAULT_MODEL, resolve_base
 from haloforge.train.examples import encode_rows
 from haloforge.train.loss import supports_prefix_trees
 from haloforge.train.plan import StepPlan
@@ -96,7 +96,7 @@ def test_the_probe_refuses_models_that_a_mask_does_not_control(kind, given):
 
 @pytest.mark.slow
 def test_the_probe_accepts_a_trained_model_in_bf16():
-    base = resolve_base(BUNDLED)
+    base = resolve_base(CPU_DEFAULT_MODEL)
     model = AutoModelForCausalLM.from_pretrained(base.path, dtype=torch.bfloat16)
     assert supports_prefix_trees(model, probe_tokens(base.tokenizer()))
     assert supports_prefix_trees(model, probe_tokens(base.tokenizer()), in_blocks=True)

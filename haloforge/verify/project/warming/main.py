@@ -17,7 +17,7 @@ from typing import Any
 
 ARCHIVE_FD = 3
 """The file descriptor on which the caller has opened the archive."""
-LISTING = "*"
+SET_OF_FILES = "*"
 """A pseudo-input that counts as changed whenever a file is added to or removed from the project."""
 
 

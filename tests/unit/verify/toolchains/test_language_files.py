@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 import haloforge
 from haloforge.config import load_settings, save_settings
 from haloforge.errors import InputError, ResourceError
-from haloforge.languages import LANGUAGES, SHIPPED
+from haloforge.languages import BUILT_IN_NAMES, LANGUAGES
 from haloforge.verify.extraction.extract import extract
 from haloforge.verify.extraction.normalise import normalise
 from haloforge.verify.settings import VerifySettings
@@ -30,7 +30,7 @@ SUM = "my ($a, $b) = split ' ', <STDIN>;\nprint $a + $b;\n"
 @pytest.fixture(autouse=True)
 def forget_languages():
     yield
-    for name in LANGUAGES.keys() - SHIPPED:
+    for name in LANGUAGES.keys() - BUILT_IN_NAMES:
         del LANGUAGES[name]
 
 
