@@ -62,9 +62,9 @@ def test_what_is_the_same_is_judged_once(monkeypatch):
     judge, ran = verifier(raw=True), list[str]()
     real = judge._judge
 
-    def counting(answer, problem):
+    def counting(answer, problem, cycle):
         ran.append(answer.code)
-        return real(answer, problem)
+        return real(answer, problem, cycle)
 
     monkeypatch.setattr(judge, "_judge", counting)
     verdict(judge, completion=ANSWERS["no line end"][0])
@@ -83,10 +83,10 @@ def test_a_failure_of_ours_on_the_raw_text_alone_is_told(monkeypatch):
     judge = verifier(raw=True)
     real = judge._judge
 
-    def failing(answer, problem):
+    def failing(answer, problem, cycle):
         if "```" in answer.code:
             raise OSError("the disk is full")
-        return real(answer, problem)
+        return real(answer, problem, cycle)
 
     monkeypatch.setattr(judge, "_judge", failing)
     found = verdict(judge, completion=ANSWERS["fenced after prose"][0])

@@ -158,6 +158,7 @@ def test_a_full_context_ends_an_episode_and_a_problem_without_a_tool_has_one_tur
 
 
 def test_a_failed_episode_counts_nowhere_and_is_played_again(session, inputs, tmp_path):
+    session.verifiers.release()  # With a second verifier, two episodes would share the faults.
     given = sabotage(inputs, "a.error", "b.error", "c.error"), "rollout.episodes_per_verifier=1"
     result = measured(session, inputs, cycle := tmp_path / "cycle_1", *given)
     assert result.infra_errors == result.episodes.end_reasons["infra_error"] == 1
