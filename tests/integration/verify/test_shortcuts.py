@@ -92,6 +92,11 @@ def builds(monkeypatch):
     return optimised
 
 
+def before_javacs_trace(verdict):
+    """Where javac's own stack overflows differs between two runs of the same command."""
+    return verdict["diagnostics"].partition("java.lang.StackOverflowError")[:2]
+
+
 @pytest.mark.parametrize(("language", "code", "outcome"), PROGRAMS, ids=lambda value: value[:60])
 def test_the_usual_command_agrees(verifier, monkeypatch, language, code, outcome):
     fast = verdict_on(verifier, language, code)
@@ -101,7 +106,7 @@ def test_the_usual_command_agrees(verifier, monkeypatch, language, code, outcome
     for field in ("outcome", "reward", "warnings"):
         assert fast[field] == usual[field]
     if language == "java":
-        assert fast["diagnostics"] == usual["diagnostics"]
+        assert before_javacs_trace(fast) == before_javacs_trace(usual)
 
 
 @pytest.mark.parametrize("language", ["rust", "go", "java"])
