@@ -93,7 +93,7 @@ def builds(monkeypatch):
 
 
 def before_javacs_trace(verdict):
-    """Where javac's own stack overflows differs between two runs of the same command."""
+    """Leaves out the frames of a stack overflow in javac, which differ from run to run."""
     return verdict["diagnostics"].partition("java.lang.StackOverflowError")[:2]
 
 
