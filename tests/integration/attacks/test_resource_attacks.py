@@ -6,7 +6,6 @@ Each works where its guard is off, and a right program beside it is judged right
 import os
 import signal
 import subprocess
-import tempfile
 import textwrap
 from pathlib import Path
 
@@ -140,18 +139,21 @@ sys.modules["haloforge.sandbox.first_process"].remove = careless
 """Removes a folder by paths, and only what it may: instead of the spawner's own way."""
 
 
-def folders():
-    return set(Path(tempfile.gettempdir()).glob("haloforge-boxes-*"))
+def boxes_folder(sandbox):
+    """Asks a box, since other tests make such folders at the same time."""
+    result = sandbox.run([*PYTHON, "-c", "import os; print(os.getcwd())"], {}, b"", COMPILE)
+    folder = Path(result.stdout.decode().strip()).parent
+    assert folder.name.startswith("haloforge-boxes-"), result
+    return folder
 
 
 def leaves(name):
     """Whether a box without namespaces leaves something of its folder: those with them have it in
     memory, where it goes with them."""
-    before = folders()
     code = textwrap.dedent(HEAD + FOLDERS[name] + "\nprint(1)")
     sandbox = Sandbox(LANDLOCK)
+    folder = boxes_folder(sandbox)
     result = sandbox.run([*PYTHON, "-c", code], {}, b"", COMPILE)
-    (folder,) = folders() - before
     left = [path for path in folder.iterdir() if path.name != "packages"]  # those are the spawner's
     sandbox.close()
     assert result.stdout == b"1\n" or result.disk_full, result
