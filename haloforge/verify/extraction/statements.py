@@ -53,6 +53,7 @@ _PYTHON_STRING_OR_COMMENT = re.compile(
 # Matches the include of a library header, such as `#include <vector>`.
 _INCLUDE = re.compile(r"^[ \t]*\#[ \t]*include[ \t]*<", re.M)
 # Matches a statement that makes a library available in C or C++.
+_WILDCARD_IMPORTS = {"java": re.compile(r"\s*import\s+(?:static\s+)?[\w.]+\.\*\s*;")}
 _LIBRARY = re.compile(r"\s*(?:\#\s*include\b|using\s+namespace\b)")
 # Matches a placeholder such as `pass` at the end of a function in a prompt.
 _STUB = re.compile(r"\n[ \t]*(?:pass|\.\.\.|raise NotImplementedError[^\n]*)\s*\Z")
@@ -237,15 +238,15 @@ def with_copied_definitions(
         for each in statements(other, language)
     ]
     copied = _needed_candidates(candidates, missing, language)
-    # Also copy the includes of each source that a definition came from. If `code` has no includes,
-    # copy the includes of all sources.
-    if language in C_FAMILY:
-        sources = {candidates[index].source for index in copied}
-        # The pattern `part` confirms that `code` looks like code in this language.
-        if LANGUAGES[language].part.search(code) and not _INCLUDE.search(code):
-            sources = set(range(len(others)))
+    # Includes and Java's wildcard imports do not say which names they define, so those of each
+    # source that a definition came from are copied. If `code` has no includes, it gets all.
+    sources = {candidates[index].source for index in copied}
+    # The pattern `part` confirms that `code` looks like code in this language.
+    if language in C_FAMILY and LANGUAGES[language].part.search(code) and not _INCLUDE.search(code):
+        sources = set(range(len(others)))
+    if library := _LIBRARY if language in C_FAMILY else _WILDCARD_IMPORTS.get(language):
         for index, candidate in enumerate(candidates):
-            if _LIBRARY.match(candidate.statement.text) and candidate.source in sources:
+            if library.match(candidate.statement.text) and candidate.source in sources:
                 copied.add(index)
     if not copied:
         return code

@@ -2,6 +2,7 @@
 
 import pytest
 
+import haloforge
 from haloforge.languages.calls import HARNESSES
 from haloforge.languages.calls.signature import parse_signature
 from haloforge.schema import Problem
@@ -260,3 +261,16 @@ def test_appended_tests_hide_no_wrong_import_in_go(start, header, outcome):
     problem = Problem(problem_id="p", prompt="?", language="go", **fields)
     verdict = verify_completion(problem, f"```go\n{header}{GO_SHOUT}```", settings=SETTINGS)
     assert verdict["outcome"] == outcome, verdict["diagnostics"]
+
+
+def test_a_java_body_with_its_own_main_keeps_the_imports_of_the_prompt():
+    shown = "import java.util.*;\nclass Problem {\n    public static long first(long n) {\n"
+    body = "        return List.of(n).get(0);\n    }\n    public static void main(String[] a) {}\n}"
+    verdict = haloforge.verify(
+        f"```java\n{body}\n```",
+        prompt=f"```java\n{shown}```",
+        language="java",
+        signature="def first(n: int) -> int",
+        tests=[{"input": [3], "output": 3}],
+    )
+    assert verdict.outcome == "passed", verdict.diagnostics
