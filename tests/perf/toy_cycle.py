@@ -1,7 +1,7 @@
 """What a short cycle costs besides the model: against c55f45b6, in one run.
 
-A two-layer model writes 1,024 samples of one token, and the reward is free. The model's own
-arithmetic is the optimizer step and the time in which an engine has requests.
+A two-layer model writes 1,024 samples of one token, and the reward is free. The ratio leaves out
+the optimizer step, but not the engine's forward passes.
 `python -m tests.perf.toy_cycle [COMMIT]`
 """
 

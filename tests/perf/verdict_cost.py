@@ -100,12 +100,13 @@ def main():
             verdicts[name] = verify(sample)
             seconds[name] = time.monotonic() - began
         outcomes[verdicts["ours"][0]] += 1
-        if verdicts["ours"][:2] != verdicts["reference"][:2]:
+        is_equal = verdicts["ours"][:2] == verdicts["reference"][:2]
+        if not is_equal:
             num_different += 1
             print(sample["problem_id"], verdicts, flush=True)
         if number % PLAIN_EVERY == 0:
             seconds["plain"] = plain_seconds(sample, options.path)
-        rows.append(seconds | {"ends": verdicts["ours"][0] != "timeout"})
+        rows.append(seconds | {"ends": verdicts["ours"][0] != "timeout", "equal": is_equal})
 
     def ratio(name, rows):
         return round(sum(row[name] for row in rows) / sum(row["ours"] for row in rows), 2)
@@ -115,6 +116,7 @@ def main():
         "ms": round(1000 * sum(row["ours"] for row in rows) / len(rows), 1),
         "ratio": ratio("reference", rows),
         "without time-outs": ratio("reference", [row for row in rows if row["ends"]]),
+        "with equal outcomes": ratio("reference", [row for row in rows if row["equal"]]),
         "to plain": ratio("plain", [row for row in rows if "plain" in row]),
         "different": num_different,
     }
