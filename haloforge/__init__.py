@@ -20,9 +20,37 @@ from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from haloforge.api import benchmark, prepare, raft, score, serve, sft, verify
+    from haloforge.api import (
+        benchmark,
+        compare,
+        export,
+        pipeline,
+        prepare,
+        raft,
+        score,
+        serve,
+        session,
+        sft,
+        split,
+        validate,
+        verify,
+    )
 
-__all__ = ["benchmark", "prepare", "raft", "score", "serve", "sft", "verify"]
+__all__ = [
+    "benchmark",
+    "compare",
+    "export",
+    "pipeline",
+    "prepare",
+    "raft",
+    "score",
+    "serve",
+    "session",
+    "sft",
+    "split",
+    "validate",
+    "verify",
+]
 __version__ = "0.6.0"
 
 

@@ -8,18 +8,21 @@
     adapter = haloforge.raft(prompts="train.jsonl", output="models/raft", cycles=3)
     haloforge.benchmark(adapter, prompts="test.jsonl").measures["pass@1"].mean
 
-The stage functions `sft`, `raft`, `benchmark` and `serve` take settings as keyword arguments. A
-setting of the stage's section is given by its name, and any other setting as `section__key`.
-`config` names a YAML file of settings, and `halo-forge config` lists them all. A stage shows its
-progress, resumes when it is called again, and raises a subclass of
+The stage functions `sft`, `raft`, `benchmark`, `pipeline` and `serve` take settings as keyword
+arguments. A setting of the stage's section is given by its name, and any other as
+`section__key`. `config` names a YAML file of settings, and `halo-forge config` lists them all.
+A stage shows its progress, resumes when it is called again, and raises a subclass of
 `haloforge.errors.HaloforgeError` if it cannot continue.
 """
 
 import threading
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
+from dataclasses import fields as fields_of
 from functools import lru_cache
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeAlias, Union
+from typing import TYPE_CHECKING, Any, Literal, TypeAlias, Union
 
 from haloforge.errors import InputError
 from haloforge.schema import Limits, Problem, Verdict
@@ -32,6 +35,10 @@ if TYPE_CHECKING:
     from haloforge.verify.verifier import Verifier
 
 _verifier_lock = threading.Lock()
+_DEFAULTS: ContextVar[tuple[str | Path | None, Mapping[str, Any]]] = ContextVar(
+    "defaults", default=(None, {})
+)
+"""The config file and the settings of the enclosing `session` block."""
 ProblemOrFields = Problem | Mapping[str, Any]
 """A `Problem`, or a mapping of its fields.
 
@@ -117,7 +124,7 @@ def problem_of(given: ProblemOrFields, entry_point: str | None = None) -> Proble
     """
     from haloforge.files.rows import without_nulls
     from haloforge.tasks.attachments import typed_signature
-    from haloforge.tasks.forms.cases import NAME_COLUMNS, judge_fields
+    from haloforge.tasks.forms.cases import NAME_COLUMNS, SignatureError, judge_fields
     from haloforge.tasks.forms.row_tests import (
         default_function,
         with_function_named,
@@ -147,7 +154,8 @@ def problem_of(given: ProblemOrFields, entry_point: str | None = None) -> Proble
         # Convert tests in any data set's format to the fields of a `Problem`, such as `test_code`.
         test_fields = judge_fields(tests, str(fields.get("prompt", "")), function, signature)
     except ValueError as error:
-        raise InputError(f"field 'tests': {error}") from None
+        field = "signature" if isinstance(error, SignatureError) else "tests"
+        raise InputError(f"field '{field}': {error}") from None
     fields = with_test_fields(fields, test_fields)
     # Tests that are appended to the solution's source call it directly, without an entry point.
     takes_entry_point = not judge_named(fields.get("judge")).appends_tests
@@ -198,13 +206,13 @@ def _cached_verifier(settings: "VerifySettings") -> "Verifier":
 def _score_on_cluster(
     rows: list[dict[str, Any]], address: str, settings: "VerifySettings"
 ) -> list[Verdict]:
-    from haloforge.runtime.session import Session
+    from haloforge.runtime.shared_session import open_session
     from haloforge.stages.rescore import judge_all
 
     explicit_settings = settings.model_dump(exclude_unset=True)
     options = {f"verify__{name}": value for name, value in explicit_settings.items()}
-    with Session(_load_settings("ray", None, {"address": address, **options})) as session:
-        verdicts = judge_all(session, "score", {}, rows)
+    with open_session(_load_settings("ray", None, {"address": address, **options})) as opened:
+        verdicts = judge_all(opened, "score", {}, rows)
     return [verdicts[row["sample_id"]] for row in rows]
 
 
@@ -218,22 +226,94 @@ def prepare(
     data set, which is read instead of a download. Other `choices` are `language`, `test_fraction`
     and `seed`.
     """
-    from haloforge.console.progress import Report
     from haloforge.data.plan import plan
     from haloforge.data.prepare import prepare
     from haloforge.data.sources import find_source
-    from haloforge.files.streams import is_small
+    from haloforge.runtime.reading import reading_report
 
     source = find_source(dataset, copy, fields={}, allow_test_data=False)
     planned = plan(source, Path(output), **choices)
     outputs = planned.outputs()
-    # Small data sets are converted in this process, and larger ones on Ray.
-    if is_small((*planned.source.files, *planned.source.test_files)):
-        return prepare(planned, Report(), outputs)
-    from haloforge.runtime.session import Session
+    files = (*source.files, *source.test_files)
+    with reading_report(_load_settings("ray", None, {}), files) as report:
+        return prepare(planned, report, outputs)
 
-    with Session(_load_settings("ray", None, {})) as session:
-        return prepare(planned, session.report, outputs)
+
+def validate(
+    *files: str | Path,
+    fix: str | Path | None = None,
+    against: Sequence[str | Path] = (),
+    config: str | Path | None = None,
+    fresh: bool = False,
+    **options: Any,
+) -> Mapping[str, Any]:
+    """Checks conversations or problems, and returns what `data validate --json` prints. Its entry
+    `wrong` counts the invalid rows.
+
+    `fix` is a file for the valid rows. `options` are settings, or choose the checks as the
+    command's flags do, such as `references=False`, `strength=True` or `max_tokens=4096`.
+    """
+    from haloforge.data.validate.fix import outputs_of
+    from haloforge.data.validate.results import Rules
+    from haloforge.data.validate.validate import files_of
+    from haloforge.stages.validation import run_validate
+
+    rules = {rule.name: options.pop(rule.name) for rule in fields_of(Rules) if rule.name in options}
+    inputs = files_of([*map(str, files)])
+    benchmarks = [*map(str, against)]
+    outputs, _ = outputs_of(inputs, benchmarks, Path(fix) if fix else None, None, fresh)
+    settings = _load_settings("ray", config, options)
+    return run_validate(settings, inputs, Rules(**rules), benchmarks, outputs)
+
+
+def split(
+    file: str | Path,
+    output: str | Path,
+    parts: Mapping[str, float] | None = None,
+    fresh: bool = False,
+    **settings: Any,
+) -> dict[str, Path]:
+    """Splits a data set into the folder `output`, and returns the file of each part. The default
+    `parts` are `{"train": 0.8, "validation": 0.1, "test": 0.1}`."""
+    from haloforge.data.split import into_parts, parse_parts, split
+    from haloforge.runtime.reading import reading_report
+
+    parts = parts or {"train": 0.8, "validation": 0.1, "test": 0.1}
+    shares = parse_parts(",".join(f"{name}={share}" for name, share in parts.items()))
+    run_settings = _load_settings("ray", None, settings)
+    outputs = into_parts(str(file), Path(output), shares, fresh)
+    with reading_report(run_settings, outputs.files) as report:
+        done = split(str(file), Path(output), shares, run_settings.seed, report, outputs)
+    return {part.name: part.path for part in done}
+
+
+@contextmanager
+def session(config: str | Path | None = None, **settings: Any) -> Iterator[None]:
+    """Lets the calls in a `with` block share one Ray and its engines.
+
+    `config` and `settings`, such as `model` or `rollout__max_tokens`, are defaults for these calls.
+    The engines restart only if a call needs another base model or other engine settings.
+    """
+    from haloforge.runtime.shared_session import sharing
+
+    outer_config, outer_settings = _DEFAULTS.get()
+    token = _DEFAULTS.set((config or outer_config, {**outer_settings, **_dotted("ray", settings)}))
+    try:
+        _load_settings("ray", None, {})  # A mistake is reported at the block's start.
+        with sharing():
+            yield
+    finally:
+        _DEFAULTS.reset(token)
+
+
+@contextmanager
+def _releasing_folders() -> Iterator[None]:
+    """Releases a run's locks and storage leases at its end, since the caller's process lives on."""
+    from haloforge.store.lock import releasing_new_locks
+    from haloforge.store.remote import releasing_new_leases
+
+    with releasing_new_locks(), releasing_new_leases():
+        yield
 
 
 def sft(config: str | Path | None = None, fresh: bool = False, **settings: Any) -> str:
@@ -241,17 +321,15 @@ def sft(config: str | Path | None = None, fresh: bool = False, **settings: Any) 
 
     Common settings are `data`, `output` and `model`.
     """
-    from haloforge.runtime.session import Session
+    from haloforge.runtime.shared_session import open_session
     from haloforge.stages.commands import run_sft
     from haloforge.stages.preflight import check_sft
-    from haloforge.store.lock import releasing_new_locks
-    from haloforge.store.remote import displayed_location, releasing_new_leases
+    from haloforge.store.remote import displayed_location
 
     run_settings = _load_settings("sft", config, settings)
     check_sft(run_settings)
-    # The caller's process lives on, so the run's folder locks and storage leases must be released.
-    with releasing_new_locks(), releasing_new_leases(), Session(run_settings) as session:
-        return displayed_location(run_sft(session, fresh).name)
+    with _releasing_folders(), open_session(run_settings) as opened:
+        return displayed_location(run_sft(opened, fresh).name)
 
 
 def raft(config: str | Path | None = None, fresh: bool = False, **settings: Any) -> str:
@@ -259,16 +337,15 @@ def raft(config: str | Path | None = None, fresh: bool = False, **settings: Any)
 
     Common settings are `prompts`, `output` and `cycles`.
     """
-    from haloforge.runtime.session import Session
+    from haloforge.runtime.shared_session import open_session
     from haloforge.stages.commands import run_raft
     from haloforge.stages.preflight import check_raft
-    from haloforge.store.lock import releasing_new_locks
-    from haloforge.store.remote import displayed_location, releasing_new_leases
+    from haloforge.store.remote import displayed_location
 
     run_settings = _load_settings("raft", config, settings)
     check_raft(run_settings)
-    with releasing_new_locks(), releasing_new_leases(), Session(run_settings) as session:
-        return displayed_location(run_raft(session, fresh).name)
+    with _releasing_folders(), open_session(run_settings) as opened:
+        return displayed_location(run_raft(opened, fresh).name)
 
 
 def benchmark(
@@ -282,36 +359,53 @@ def benchmark(
 
     Common settings are `prompts`, `samples` and `k`.
     """
-    from haloforge.benchmark.measure import begun_in, benchmark, default_output
-    from haloforge.benchmark.served import policy_to_measure
-    from haloforge.runtime.local_session import session_without_training
-    from haloforge.runtime.small_jobs import benchmarks_locally
+    from haloforge.stages.benchmarks import run_benchmarks
     from haloforge.stages.preflight import benchmark_outputs, check_benchmark
-    from haloforge.store.lock import releasing_new_locks
-    from haloforge.store.remote import releasing_new_leases, run_folder
-    from haloforge.tasks.benchmark_problems import with_long_context
 
     run_settings = _load_settings("benchmark", config, {"model": model, **settings})
     check_benchmark(run_settings, outputs=benchmark_outputs(output, [run_settings.model]))
-    # Make the context long enough for the benchmark's prompts and completions.
-    session_settings = with_long_context(run_settings, [run_settings])
-    # A small benchmark of a model behind a server runs in this process, without Ray.
-    local = benchmarks_locally(session_settings)
-    with (
-        releasing_new_locks(),
-        releasing_new_leases(),
-        session_without_training(session_settings, local) as session,
-    ):
-        folder = run_folder(str(output)) if output else None
-        policy = policy_to_measure(session, None, resumes=None if fresh else begun_in(folder))
-        folder = folder or default_output(policy)
-        if not local:  # A served model needs no lengths, because its server sets the limits.
-            from haloforge.stages.data_lengths import Work  # This import loads torch.
-            from haloforge.stages.lengths import choose_lengths
+    folder = str(output) if output else None
+    with _releasing_folders():
+        [measured] = run_benchmarks(run_settings, {None: run_settings}, (), folder, fresh)
+    [result] = measured.results.values()
+    return result
 
-            resumes = [] if fresh else [folder]
-            choose_lengths(session, Work([policy], benchmarks=[run_settings], resumes=resumes))
-        return benchmark(session, policy, folder, fresh)
+
+def pipeline(
+    config: str | Path | None = None, fresh: bool = False, **settings: Any
+) -> "dict[str, Result]":
+    """Runs SFT and RAFT with a benchmark before and after each, and returns these results under
+    `base`, `sft` and `raft`.
+
+    Common settings are `sft__data`, `raft__prompts`, `benchmark__prompts` and `output`.
+    """
+    from haloforge.stages.pipeline import pipeline
+
+    with _releasing_folders():
+        return pipeline(_load_settings("ray", config, settings), fresh)
+
+
+def compare(*folders: str | Path) -> dict[str, Any]:
+    """Compares benchmarks or runs with the first of them, and returns what `benchmark compare
+    --json` prints."""
+    from haloforge.report.runs import compare_runs
+
+    return compare_runs([Path(folder) for folder in folders]).as_json()
+
+
+def export(
+    model: str | Path,
+    output: str | Path,
+    format: Literal["gguf", "ollama"] = "gguf",
+    quantization: str | None = None,
+    fresh: bool = False,
+) -> list[Path]:
+    """Exports a model as the GGUF file `output`, and returns all files that were written."""
+    from haloforge.stages.export import run_export
+
+    if format not in ("gguf", "ollama"):
+        raise InputError(f"format: expected 'gguf' or 'ollama', found {format!r}")
+    return run_export(str(model), Path(output), format == "ollama", quantization, fresh).files
 
 
 def serve(*models: str, config: str | Path | None = None, **settings: Any) -> None:
@@ -319,7 +413,7 @@ def serve(*models: str, config: str | Path | None = None, **settings: Any) -> No
 
     Common settings are `host` and `port`.
     """
-    from haloforge.runtime.session import Session
+    from haloforge.runtime.shared_session import open_session
     from haloforge.serve.run import run_app
     from haloforge.stages.preflight import check_serve
 
@@ -327,22 +421,32 @@ def serve(*models: str, config: str | Path | None = None, **settings: Any) -> No
     options = {"models": list(models) or None, "rollout__policy_swap": "lora", **settings}
     run_settings = _load_settings("serve", config, options)
     check_serve(run_settings)
-    with Session(run_settings) as session:
-        run_app(session, detach=False)
+    with open_session(run_settings) as opened:
+        opened.engines.release()  # The server starts its own.
+        run_app(opened, detach=False)
 
 
 def _load_settings(
     section: str, config: str | Path | None, options: Mapping[str, Any]
 ) -> "Settings":
     """Loads the settings. Each of `options` is a key of `section`, or any `section__key`."""
-    from haloforge.config import Settings, load_settings
+    from haloforge.config import load_settings
     from haloforge.verify.custom_sources import find_custom_verifier
 
     # A custom verifier's file may have been edited since the last call.
     find_custom_verifier.cache_clear()
+    shared_config, shared = _DEFAULTS.get()
+    config = config or shared_config
+    given = {name: value for name, value in _dotted(section, options).items() if value is not None}
+    return load_settings(Path(config) if config else None, {**shared, **given})
+
+
+def _dotted(section: str, options: Mapping[str, Any]) -> dict[str, Any]:
+    from haloforge.config import Settings
+
     section_keys = getattr(Settings.model_fields[section].annotation, "model_fields", {})
-    overrides: dict[str, Any] = {}
+    dotted: dict[str, Any] = {}
     for name, value in options.items():
         dotted_name = f"{section}.{name}" if name in section_keys else name.replace("__", ".")
-        overrides[dotted_name] = str(value) if isinstance(value, Path) else value
-    return load_settings(Path(config) if config else None, overrides)
+        dotted[dotted_name] = str(value) if isinstance(value, Path) else value
+    return dotted

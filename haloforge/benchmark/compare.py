@@ -11,7 +11,6 @@ from haloforge.benchmark.results import (
     Result,
     faults_of,
     on_common_problems,
-    read_result,
     trained_on_in,
 )
 from haloforge.console.names import at_fault, seen_in_training
@@ -51,15 +50,6 @@ class Comparison:
     """The comparison of each other model with the reference, by the other model's name."""
     warnings: list[str]
     """Warnings about incomplete results, and about differences in how the models were measured."""
-
-
-def read_results(paths: Sequence[Path]) -> dict[str, Result]:
-    """Reads the results in these folders, and returns them under distinct names. Raises InputError
-    if a result cannot be read, or if a folder is given twice."""
-    results = [read_result(path) for path in paths]
-    folders = [path if path.is_dir() else path.parent for path in paths]
-    names = distinct_names([str(folder.absolute()) for folder in folders])
-    return dict(zip(names, results, strict=True))
 
 
 def distinct_names(paths: Sequence[str]) -> list[str]:
@@ -143,8 +133,8 @@ def compare(results: Mapping[str, Result]) -> Comparison:
         actual = _conditions(result)
         expected = _conditions(reference)
         warnings += [
-            f"{name}: {key.replace('_', ' ')} is {actual.get(key)}, but {reference_name} was "
-            f"measured with {expected.get(key)}"
+            f"{name} was measured with {_condition(actual, key)}, but {reference_name} with "
+            f"{_condition(expected, key)}"
             for key in {**actual, **expected}
             if actual.get(key) != expected.get(key)
         ]
@@ -222,6 +212,12 @@ def protocol_of(result: Result) -> str | None:
     if protocol:
         return protocol.name
     return "own" if result.settings.suite else None
+
+
+def _condition(conditions: Mapping[str, Any], key: str) -> str:
+    name = "system prompt" if key == "system" else key.replace("_", " ")
+    value = conditions.get(key)
+    return f"no {name}" if value is None else f"{name} {value!r}"
 
 
 def _conditions(result: Result) -> dict[str, Any]:

@@ -27,7 +27,7 @@ from haloforge.store.machine import Environment
 
 RESULTS = "results.json"
 SCHEMA_VERSION = 1
-Breakdown = Literal["difficulty", "tag", "language", "since"]
+Breakdown = Literal["difficulty", "tag", "language", "source", "since"]
 
 
 class ProblemCounts(Row):
@@ -42,12 +42,15 @@ class ProblemCounts(Row):
       generated for the first attempts, and `repair_tokens` for the later attempts.
     - `nontrivial` samples compile and are not trivial. It is None in older results, like `trivial`.
     - `vote_passed` says whether the SQL query with the most common result passed.
+    - `scores` has the mean of each reward in `verify.rewards`, over the samples that have code.
+    - `errors` counts the failed samples of each error group.
     """
 
     group: str
     difficulty: str | None = None
     tags: list[str] = []
     language: str | None = None
+    source: str | None = None
     tested: bool
     runs: bool
     n: NonNegativeInt
@@ -65,6 +68,8 @@ class ProblemCounts(Row):
     trivial: NonNegativeInt | None = None
     nontrivial: NonNegativeInt | None = None
     vote_passed: bool | None = None
+    scores: dict[str, float] = {}
+    errors: dict[str, NonNegativeInt] = {}
 
     @model_validator(mode="after")
     def _within(self) -> "ProblemCounts":
@@ -74,6 +79,14 @@ class ProblemCounts(Row):
                 "damaged, so run the benchmark again"
             )
         return self
+
+
+class ErrorGroup(Row):
+    """The number of samples that failed in the same way, and their most common message."""
+
+    outcome: str
+    samples: NonNegativeInt
+    example: str
 
 
 class Protocol(Row):
@@ -169,8 +182,9 @@ class Result(Row):
       fractions of samples that compile, that are trivial, and that run without a crash. There is
       also compile@k. Problems with tests have pass@k and raw_pass@k, and base_pass@k if the suite
       extends another. Problems without tests have nontrivial_rate, the fraction of samples that
-      compile and are not trivial.
-    - `breakdowns` holds the same measures by difficulty, tag, language and month.
+      compile and are not trivial. Each reward in `verify.rewards` has NAME_score.
+    - `breakdowns` holds the same measures by difficulty, tag, language, source and month.
+    - `errors` holds the error groups, the largest first. It is None in older results.
     - `shares` holds the fractions of judged samples that have no code, were cut off, timed out, or
       are trivial.
     - `infra_errors` counts the samples that could not be judged. If there are any, the result is
@@ -217,6 +231,7 @@ class Result(Row):
     episodes: EpisodeCounts | None = None
     coverage: Coverage | None = None
     trained_on: list[str] = []
+    errors: dict[str, ErrorGroup] | None = None
 
     @model_validator(mode="after")
     def _agrees(self) -> "Result":
@@ -280,6 +295,10 @@ def problem_values(
             for name, c in problems.items()
             if c.n == max_samples and c.vote_passed is not None
         }
+    for reward in sorted({reward for c in problems.values() for reward in c.scores}):
+        values[f"{reward}_score"] = {
+            name: c.scores[reward] for name, c in problems.items() if c.n and reward in c.scores
+        }
     return {measure: by_problem for measure, by_problem in values.items() if by_problem}
 
 
@@ -310,6 +329,7 @@ _BREAKDOWNS: dict[Breakdown, Callable[[ProblemCounts], Sequence[str]]] = {
     "difficulty": lambda counts: [counts.difficulty] if counts.difficulty else [],
     "tag": lambda counts: counts.tags,
     "language": lambda counts: [counts.language] if counts.language else [],
+    "source": lambda counts: [counts.source] if counts.source else [],
     "since": lambda counts: [counts.month] if counts.month else [],
 }
 _NO_SAMPLES = dict.fromkeys(("n", "compiled", "ran", "passed", "raw_n", "raw_passed", "infra"), 0)
@@ -331,24 +351,31 @@ def estimates(
 def breakdowns(
     problems: Mapping[str, ProblemCounts], ks: Sequence[int], resamples: int, seed: int
 ) -> dict[Breakdown, dict[str, dict[str, Estimate]]]:
-    """Returns the measures by difficulty, tag, language, and month of publication.
+    """Returns the measures by difficulty, tag, language, source, and month of publication."""
+    return {
+        name: {value: estimates(matching, ks, resamples, seed) for value, matching in rows.items()}
+        for name in _BREAKDOWNS
+        if (rows := problems_by(name, problems))
+    }
 
-    A month's row covers the problems of that month and later. A problem without a difficulty, tag,
-    language or month is left out of that table. A problem with several tags counts for each tag.
+
+def problems_by(
+    breakdown: Breakdown, problems: Mapping[str, ProblemCounts]
+) -> dict[str, dict[str, ProblemCounts]]:
+    """Returns the problems of each row of a breakdown.
+
+    A month's row covers the problems of that month and later. A problem that lacks the field is in
+    no row, and a problem with several tags is in several.
     """
-    tables: dict[Breakdown, dict[str, dict[str, Estimate]]] = {}
-    for name, values_of in _BREAKDOWNS.items():
-        rows = {}
-        for value in sorted({value for counts in problems.values() for value in values_of(counts)}):
-            matching = {
-                problem: counts
-                for problem, counts in problems.items()
-                if value in values_of(counts) or (name == "since" and _is_after(counts, value))
-            }
-            rows[value] = estimates(matching, ks, resamples, seed)
-        if rows:
-            tables[name] = rows
-    return tables
+    values_of = _BREAKDOWNS[breakdown]
+    return {
+        value: {
+            problem: counts
+            for problem, counts in problems.items()
+            if value in values_of(counts) or (breakdown == "since" and _is_after(counts, value))
+        }
+        for value in sorted({value for counts in problems.values() for value in values_of(counts)})
+    }
 
 
 def _is_after(counts: ProblemCounts, month: str) -> bool:
@@ -424,8 +451,8 @@ def on_common_problems(results: Mapping[_Name, Result]) -> dict[_Name, Result]:
     """Returns the results without the problems that any of them leaves out, because their tests are
     faulty or its model was trained on them.
 
-    This makes them cover the same problems. `shares` and `outcomes` are not recomputed. Raises
-    InputError if a result has no problem left.
+    This makes them cover the same problems. `shares`, `outcomes` and `errors` are not recomputed.
+    Raises InputError if a result has no problem left.
     """
     faults = faults_of(results.values())
     trained = trained_on_in(results.values())

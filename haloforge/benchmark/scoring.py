@@ -5,11 +5,13 @@ A trivial program, such as `int main(){}`, could not solve any problem.
 
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
+from statistics import fmean
 from typing import Any
 
 from haloforge.benchmark.coverage import Coverage
 from haloforge.benchmark.results import (
     SCHEMA_VERSION,
+    ErrorGroup,
     MeasureSettings,
     ProblemCounts,
     Protocol,
@@ -21,20 +23,24 @@ from haloforge.benchmark.results import (
 from haloforge.benchmark.voting import winners
 from haloforge.config import Settings
 from haloforge.console.names import at_fault
+from haloforge.console.sanitize import most_informative_line
 from haloforge.errors import InfraError, InputError
 from haloforge.model.policy import Policy
 from haloforge.rollout.settings import Sampling, sampling_of
 from haloforge.schema import Outcome, Problem, digest
+from haloforge.schema.sample import scores_in
 from haloforge.store.shards import Judged, is_lost
 from haloforge.tasks.benchmark_problems import departures, official_suite, with_protocol
 from haloforge.tasks.problems import prompts_digest
 from haloforge.tasks.readiness import unready_tasks
 from haloforge.tasks.sql_protocols import evaluators_of
 from haloforge.verify.answers import ProgramTraits, program_of, traits_of
+from haloforge.verify.error_groups import error_group
 from haloforge.verify.settings import VerifySettings
 
 # The result reports the fraction of the samples that have each of these defects.
 SHARES = ("no_code", "cut_off", "timed_out", "trivial")
+_MAX_SOURCES = 20
 # These limits of the verifier can change a score, so the result records them.
 _LIMITS = {
     *("compile_wall_s", "compile_memory_mb", "run_wall_s", "run_cpu_s", "run_memory_mb"),
@@ -131,6 +137,7 @@ def score(
         limits=settings.verify.model_dump(include=_LIMITS),
         config=settings.model_dump(mode="json"),
         per_problem=counts,
+        errors=_error_groups(counted),
         # The coverage also accounts for tasks that were left out because they were not ready to
         # run.
         coverage=Coverage.of(tested, len(tested), unready_tasks(config.prompts, counts)),
@@ -201,12 +208,23 @@ def count_samples(
         problem_id: row.verdict["outcome"] == Outcome.PASSED
         for problem_id, row in winners(problems, judged).items()
     }
+    sources = _sources(problems)
+    errors: defaultdict[str, Counter[str]] = defaultdict(Counter)
+    scores: defaultdict[str, defaultdict[str, list[float]]] = defaultdict(lambda: defaultdict(list))
+    for verdict in (row.verdict for row in judged):
+        if group := error_group(verdict["outcome"], verdict["diagnostics"]):
+            errors[verdict["problem_id"]][group] += 1
+        for name, value in scores_in(verdict).items():
+            scores[verdict["problem_id"]][name].append(value)
     return {
         problem.problem_id: ProblemCounts(
             group=problem.group or problem.problem_id,
             difficulty=problem.difficulty,
             tags=problem.tags,
             language=problem.language,
+            source=sources.get(problem.problem_id),
+            scores={name: fmean(each) for name, each in sorted(scores[problem.problem_id].items())},
+            errors=dict(sorted(errors[problem.problem_id].items())),
             tested=settings.verify.is_tested(problem),
             runs=settings.verify.is_executed(problem),
             base_passed=counts[problem.problem_id]["base_passed"] if has_base_tests else None,
@@ -215,6 +233,30 @@ def count_samples(
             **{name: counts[problem.problem_id][name] for name in counter_fields},
         )
         for problem in problems
+    }
+
+
+def _sources(problems: Sequence[Problem]) -> dict[str, str]:
+    """Returns the data set of each problem, without the row that `data prepare` names after it. It
+    is empty if there is only one, or if the field says something else, such as a problem's URL."""
+    sources = {each.problem_id: each.source.partition(", ")[0] for each in problems if each.source}
+    return sources if 1 < len({*sources.values()}) <= _MAX_SOURCES else {}
+
+
+def _error_groups(judged: Sequence[Judged]) -> dict[str, ErrorGroup]:
+    messages: defaultdict[str, Counter[str]] = defaultdict(Counter)
+    outcomes = {}
+    for verdict in (row.verdict for row in judged):
+        if group := error_group(verdict["outcome"], verdict["diagnostics"]):
+            messages[group][most_informative_line(verdict["diagnostics"])] += 1
+            outcomes[group] = verdict["outcome"]
+    return {
+        group: ErrorGroup(
+            outcome=outcomes[group],
+            samples=counts.total(),
+            example=min(counts, key=lambda message: (-counts[message], len(message), message)),
+        )
+        for group, counts in sorted(messages.items(), key=lambda item: (-item[1].total(), item[0]))
     }
 
 

@@ -9,12 +9,13 @@ not trivial. A trivial program prints nothing, or ignores its input.
 The control continues SFT in place of RAFT, to show whether the reward itself helped.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import asdict
 from itertools import combinations
 from typing import Any
 
 from haloforge.benchmark.compare import differences
+from haloforge.benchmark.parts import parts
 from haloforge.benchmark.passk import Estimate
 from haloforge.benchmark.results import Result, faults_of
 from haloforge.model.adapter import recorded_versions
@@ -99,6 +100,18 @@ def control_sentence(differences: Estimates) -> str:
     else:
         verdict = "did not clearly beat"
     return f"The reward {verdict} continued SFT: {signed(difference)} points of {measure}."
+
+
+def falls(results: Mapping[str, Result], compared: Iterable[tuple[str, str]]) -> list[str]:
+    """Returns a sentence for each language or source on which the later model of a pair in
+    `compared` is significantly worse."""
+    return [
+        f"{later} is significantly worse than {earlier} on {part.name}: "
+        f"{signed(part.difference)} points of {part.measure}."
+        for later, earlier in compared
+        for part in parts(results[later], results[earlier])
+        if part.difference.high < 0
+    ]
 
 
 def worse_sentence(differences: Estimates) -> str:

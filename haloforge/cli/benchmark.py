@@ -3,9 +3,10 @@
 Imports are deferred so that `--help` starts quickly.
 """
 
+import json
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
@@ -23,19 +24,19 @@ from haloforge.cli.options import (
     verifier_option,
 )
 from haloforge.cli.starting import say_starting
-from haloforge.console.names import plural
 from haloforge.console.output import json_option, show
 
 if TYPE_CHECKING:
     from haloforge.benchmark.results import Result
     from haloforge.config import Settings
+    from haloforge.stages.benchmarks import SuiteResults
 
 _Command = TypeVar("_Command", bound=Callable[..., Any])
 # `benchmark compare` may overwrite only a file that it wrote. These patterns recognise such a file
 # in each format. The first column of its tables is headed `metric`, or `measure` in older files.
 _JSON_COMPARISON = (
     r'\{\n  "reference": [^\n]*\n'  # The first key of the object.
-    r'  "models": \{\n'  # The second key.
+    r'  "models": \{'  # The second key.
     r".*\n\}\n"  # Everything up to the closing brace.
 )
 _MARKDOWN_COMPARISON = (
@@ -50,7 +51,14 @@ _TEXT_COMPARISON = (
     r"(([^\n]*(; sandbox |: INCOMPLETE, )|Left out of |No problem has tests: |protocol )"
     r"[^\n]*\n)*"
 )
-_COMPARISON_FILE = f"{_JSON_COMPARISON}|{_MARKDOWN_COMPARISON}|{_TEXT_COMPARISON}"
+_ABOUT_RUNS = (
+    # The tables of settings and curves, each with the empty line after it.
+    r"((\| )?(setting that differs|[^\n]* by (cycle|step)) ([^\n]+\n)+\n?)*"
+    r"((Not every run has |The scores are from |Examples of a group: )[^\n]*\n\n?)*"
+)
+_COMPARISON_FILE = (
+    f"{_JSON_COMPARISON}|(({_MARKDOWN_COMPARISON}|{_TEXT_COMPARISON})\n?|(?=.)){_ABOUT_RUNS}"
+)
 _OPTIONS = (
     click.option(
         "--model",
@@ -130,15 +138,6 @@ _OPTIONS = (
     json_option,
     shared_options,
 )
-
-
-class _SuiteResults(NamedTuple):
-    """The results on one suite, and their folders. Both are keyed by the model's name."""
-
-    suite: str | None
-    """The suite's name, or None for the problems of `benchmark run`."""
-    results: "dict[str, Result]"
-    folders: dict[str, Path]
 
 
 def measure_options(command: _Command) -> _Command:
@@ -231,7 +230,7 @@ def evaluate(
     show(as_json, all_trees, lambda: "\n".join(map(_suite_text, measured)))
 
 
-def _suite_text(measured: _SuiteResults) -> str:
+def _suite_text(measured: "SuiteResults") -> str:
     first_result = next(iter(measured.results.values()))
     suite_details = first_result.settings.suite or {}
     heading = f"{measured.suite}, prompt style {suite_details.get('prompt_style')}"
@@ -244,80 +243,14 @@ def _measure(
     models: Sequence[str | None],
     output: str | None,
     fresh: bool,
-) -> list[_SuiteResults]:
-    """Evaluates every model on every suite in one session, so that the engines are shared.
-
-    `by_suite` maps each suite's name to its settings, and has the single key None for `benchmark
-    run`. `fresh` starts over instead of resuming.
-    """
+) -> "list[SuiteResults]":
     from haloforge.runtime.small_jobs import benchmarks_locally
 
-    # Models behind an HTTP server need no engines, so a small benchmark of them runs without Ray.
-    local = benchmarks_locally(settings, models)
-    if not local:
+    if not benchmarks_locally(settings, models):
         say_starting(settings)
-    from haloforge.benchmark.measure import begun_in, benchmark_all, output_folders
-    from haloforge.benchmark.served import policies_to_measure
-    from haloforge.runtime.local_session import session_without_training
-    from haloforge.store.remote import run_folder
-    from haloforge.store.storage import require_persistent_output
-    from haloforge.tasks.benchmark_problems import with_long_context
+    from haloforge.stages.benchmarks import run_benchmarks
 
-    measured = []
-    has_subfolders = len(models) > 1 or None not in by_suite
-    output_root = run_folder(output, of_benchmarks=has_subfolders) if output else None
-    # The shared engines need a context that is long enough for every suite.
-    with session_without_training(with_long_context(settings, by_suite.values()), local) as session:
-        begun = None if fresh else begun_in(output_root, next(iter(by_suite)))
-        policies = policies_to_measure(session, models or [None], begun)
-        folders_by_suite = {
-            suite: output_folders(policies, output_root, suite) for suite in by_suite
-        }
-        every_folder = [
-            folder for folders in folders_by_suite.values() for folder in folders.values()
-        ]
-        for folder in every_folder:
-            require_persistent_output(folder)
-        if not local:  # A served model needs no token limits, because its server sets them.
-            from haloforge.stages.data_lengths import Work  # This import loads torch.
-            from haloforge.stages.lengths import choose_lengths
-
-            # Fit the token limits to the problems. A resumed benchmark keeps its earlier limits.
-            resumed_folders = [] if fresh else every_folder
-            work = Work(policies, benchmarks=[*by_suite.values()], resumes=resumed_folders)
-            choose_lengths(session, work)
-        for suite, folders in folders_by_suite.items():
-            suite_settings = session.settings
-            if suite:
-                # Each suite has its own settings, but the engines' settings come from the session.
-                suite_settings = by_suite[suite].model_copy(
-                    update={"rollout": suite_settings.rollout}
-                )
-            session.report.say(_plan_line(suite_settings, folders, fresh))
-            results = benchmark_all(session, policies, folders, fresh, suite_settings)
-            measured.append(_SuiteResults(suite, results, folders))
-    return measured
-
-
-def _plan_line(settings: "Settings", folders: Mapping[str, Path], fresh: bool) -> str:
-    """Returns a line that says what will be evaluated, how, and where the results go."""
-    from haloforge.benchmark.measure import with_original_defaults
-    from haloforge.benchmark.scoring import benchmark_sampling
-    from haloforge.store.remote import displayed_location
-    from haloforge.tasks.benchmark_problems import with_protocol
-
-    # A resumed benchmark keeps the defaults that applied when it began.
-    if not fresh:
-        settings = with_original_defaults(settings, next(iter(folders.values())))
-    # A suite's official protocol may supply defaults, such as the number of samples.
-    config = with_protocol(settings).benchmark
-    sampling = benchmark_sampling(settings)
-    return (
-        f"benchmark: {config.prompts}, {plural(config.samples, 'sample')} per problem, "
-        f"k {','.join(map(str, config.k))}, temperature {sampling.temperature:g}, "
-        f"at most {sampling.max_tokens} tokens, "
-        f"into {', '.join(map(displayed_location, folders.values()))}"
-    )
+    return run_benchmarks(settings, by_suite, models, output, fresh)
 
 
 @benchmark_group.command("compare")
@@ -341,30 +274,31 @@ def _plan_line(settings: "Settings", folders: Mapping[str, Path], fresh: bool) -
 def compare_command(
     results: tuple[Path, ...], form: str, output: Path | None, as_json: bool, fresh: bool
 ) -> None:
-    """Compares finished benchmarks, problem by problem.
+    """Compares finished benchmarks or runs, problem by problem.
 
-    Each of RESULTS is a benchmark's output folder, with a results.json. The others are compared
-    with the first, as paired differences with 95% confidence intervals.
+    Each of RESULTS is the output folder of a benchmark or of a run. The others are compared with
+    the first, as paired differences with 95% confidence intervals, and by their errors. For runs,
+    it also shows the settings that differ and the curves.
 
     \b
     Example:
         halo-forge benchmark compare scores/base scores/raft --format markdown
+        halo-forge benchmark compare models/raft models/raft-faster
     """
-    from haloforge.benchmark.compare import compare, read_results
-    from haloforge.cli.render.comparison import comparison_json, comparison_markdown
-    from haloforge.cli.render.tables import comparison_table
+    from haloforge.cli.render.comparison import runs_markdown, runs_text
     from haloforge.files.jsonl import write_lines
+    from haloforge.report.runs import compare_runs
     from haloforge.store.outputs import Outputs, written_as
 
     # An existing file may be overwritten only if it looks like an earlier comparison.
     outputs = Outputs([output], written_as(_COMPARISON_FILE), fresh) if output is not None else None
-    comparison = compare(read_results(results))
+    comparison = compare_runs(results)
     if as_json or form == "json":
-        text = comparison_json(comparison)
+        text = json.dumps(comparison.as_json(), indent=2)
     elif form == "markdown":
-        text = comparison_markdown(comparison)
+        text = runs_markdown(comparison)
     else:
-        text = comparison_table(comparison, whole=output is not None)
+        text = runs_text(comparison, whole=output is not None)
     if outputs is None:
         click.echo(text)
     else:
@@ -376,6 +310,7 @@ def compare_command(
 def _results_text(results: "dict[str, Result]", folders: dict[str, Path]) -> str:
     """Returns one model's results table or a comparison of several, and the output folders."""
     from haloforge.benchmark.compare import compare
+    from haloforge.cli.render.failures import examples_line
     from haloforge.cli.render.tables import comparison_table, results_table
     from haloforge.store.remote import displayed_location
 
@@ -385,4 +320,4 @@ def _results_text(results: "dict[str, Result]", folders: dict[str, Path]) -> str
         f"Samples, verdicts and results.json: {displayed_location(folder)}"
         for folder in folders.values()
     )
-    return "\n".join([table, *where])
+    return "\n".join(filter(None, [table, *where, examples_line(results, folders)]))

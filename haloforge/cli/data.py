@@ -21,11 +21,14 @@ from haloforge.cli.options import (
     FILE,
     FORMATS,
     PATH_OR_URI,
+    allow_test_data_option,
+    copy_option,
+    map_option,
     purpose_option,
     settings_of,
     shared_options,
 )
-from haloforge.cli.starting import data_processing_report, needs_ray, say_starting
+from haloforge.cli.starting import data_processing_report, say_starting
 from haloforge.console.names import plural
 from haloforge.console.output import json_option, show, standard_output, to_stderr
 
@@ -56,22 +59,6 @@ for tool in (
     data_group.add_command(tool)
 
 
-def field_map(
-    context: click.Context, parameter: click.Parameter, values: tuple[str, ...]
-) -> dict[str, str]:
-    """Parses repeated `field=column` options into a mapping from fields to columns."""
-    columns = {}
-    for value in values:
-        name, _, column = value.partition("=")
-        if not name or not column:
-            raise click.BadParameter(
-                "expected FIELD=COLUMN, such as prompt=question if your column 'question' holds "
-                f"the prompts; found {value!r}"
-            )
-        columns[name] = column
-    return columns
-
-
 @data_group.command("prepare")
 @click.option(
     "--list",
@@ -85,13 +72,7 @@ def field_map(
     help=f"A name from --list, a file or folder of your rows ({FORMATS}), or a YAML file that "
     "describes a dataset.",
 )
-@click.option(
-    "--from",
-    "copy",
-    type=PATH_OR_URI,
-    help="Read the named dataset from this copy instead of downloading it: a file, a folder, "
-    "s3:// or gs://.",
-)
+@copy_option
 @click.option(
     "--output", type=FILE, help="The JSONL file to write. Not needed with --list or --dry-run."
 )
@@ -99,14 +80,7 @@ def field_map(
     "What to write: sft for conversations, problems for RAFT and benchmarks.  [default: "
     "inferred from the dataset]"
 )
-@click.option(
-    "--map",
-    "fields",
-    multiple=True,
-    metavar="FIELD=COLUMN",
-    callback=field_map,
-    help="Read a field from a column of your file, such as prompt=question. May be repeated.",
-)
+@map_option
 @click.option(
     "--language",
     help="The language of problems that name none: c, cpp, python, rust, go, java, javascript, "
@@ -133,11 +107,7 @@ def field_map(
 @click.option(
     "--no-test", "keep_all", is_flag=True, help="Hold out nothing, and write no test.jsonl."
 )
-@click.option(
-    "--allow-test-data",
-    is_flag=True,
-    help="Accept a benchmark's test data, which is refused so that nobody trains on it by mistake.",
-)
+@allow_test_data_option
 @click.option("--dry-run", is_flag=True, help="Show the first converted rows, and write nothing.")
 @json_option
 @shared_options
@@ -364,11 +334,12 @@ def validate_command(
         halo-forge data validate data/train.jsonl --fix data/clean.jsonl
     """
     from haloforge.data.validate.fix import ids_output, outputs_of, write_ids
-    from haloforge.data.validate.local import InProcessSession
     from haloforge.data.validate.report import print_findings, write_report
     from haloforge.data.validate.results import Rules
-    from haloforge.data.validate.validate import files_of, validate
+    from haloforge.data.validate.validate import files_of
     from haloforge.errors import HaloforgeError
+    from haloforge.runtime.small_jobs import reads_locally
+    from haloforge.stages.validation import run_validate
 
     settings = settings_of(config, assignments, address, model=model)
     if against and no_contamination:
@@ -386,17 +357,11 @@ def validate_command(
     inputs = files_of(files)
     fix_outputs, report_output = outputs_of(inputs, against, fix, report, fresh)
     weak_output = ids_output(weak, [*inputs, *against, fix, report], fresh) if weak else None
-    if needs_ray(settings, inputs):
-        say_starting(settings)
-        from haloforge.runtime.session import Session
-
-        with Session(settings) as session:
-            findings = validate(session, inputs, rules, settings.model, against, fix_outputs)
-    else:
+    if reads_locally(settings, inputs):
         to_stderr(f"Validating {', '.join(files)} ...")
-        findings = validate(
-            InProcessSession(settings), inputs, rules, settings.model, against, fix_outputs
-        )
+    else:
+        say_starting(settings)
+    findings = run_validate(settings, inputs, rules, against, fix_outputs)
     show(as_json, lambda: findings, lambda: print_findings(findings))
     if report_output is not None:
         write_report(report_output, findings)

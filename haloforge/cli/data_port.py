@@ -8,8 +8,11 @@ import click
 from haloforge.cli.options import (
     FILE,
     PATH_OR_URI,
+    allow_test_data_option,
     config_and_set_options,
+    copy_option,
     fresh_option,
+    map_option,
     settings_of,
 )
 from haloforge.console.names import plural
@@ -45,6 +48,9 @@ _SHOWN_IDS = 2  # Each reason for leaving problems out is shown with this many i
     help="Whether a prompt asks to translate the Python code, or keeps the original task. With "
     "source, more tests are made by mutating the recorded inputs.",
 )
+@copy_option
+@map_option
+@allow_test_data_option
 @click.option("--seed", type=int, help="The random seed for mutated inputs.  [default: 0]")
 @json_option
 @fresh_option
@@ -54,6 +60,9 @@ def port_command(
     languages: tuple[str, ...],
     output: Path | None,
     prompt: Literal["source", "statement"],
+    copy: str | None,
+    fields: dict[str, str],
+    allow_test_data: bool,
     as_json: bool,
     fresh: bool,
     **options: Any,
@@ -61,12 +70,14 @@ def port_command(
     """Ports Python function problems to other languages.
 
     FILE holds problems with Python tests and a reference solution, or is a suite such as
-    suite/humaneval. The tests run in the sandbox, and their calls become tests that a solution
-    cannot cheat. A stopped command resumes when it is repeated.
+    suite/humaneval, or any dataset that `data prepare` reads. The tests run in the sandbox, and
+    their calls become tests that a solution cannot cheat. A stopped command resumes when it is
+    repeated.
 
     \b
     Example:
         halo-forge data port train.jsonl --to rust --output rust.jsonl
+        halo-forge data port mbpp --from mbpp.jsonl --to go
         halo-forge data port suite/humaneval --to cpp,go --prompt statement
     """
     settings = settings_of(**options)  # These come from --config, --set and --seed.
@@ -75,7 +86,7 @@ def port_command(
     names = [name.strip() for each in languages for name in each.split(",")]
     stem = Path(source).name.partition(".")[0]
     output = output or Path("-".join([stem, *names]) + ".jsonl")
-    ported = port(source, output, names, prompt, settings, fresh)
+    ported = port(source, output, names, prompt, settings, fresh, copy, fields, allow_test_data)
     show(as_json, lambda: vars(ported) | {"output": str(output)}, lambda: _summary(ported))
 
 

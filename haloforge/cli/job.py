@@ -154,6 +154,7 @@ def _inputs(stage: str, context: click.Context, settings: "Settings") -> Iterato
     if entry:
         yield from _strings_in(entry.origin.path)
     yield from settings.verify.language_paths
+    yield from (reward.score for reward in settings.verify.rewards)
     for name in (*READS.get(stage, ()), *EVERY_STAGE_READS):
         # A verifier or objective names a file only in the forms `file.py:Class` and `cmd:...`. A
         # plain name such as `gcc` is not uploaded, even if a file has that name.

@@ -131,21 +131,9 @@ def export(
     Example:
         halo-forge model export --model models/raft --format ollama --output mine.gguf
     """
-    from haloforge.console.progress import Report
-    from haloforge.model.names import check_model
-    from haloforge.model.policy import resolve_policy
-    from haloforge.store.outputs import Outputs, never_replaceable
+    from haloforge.stages.export import run_export
 
-    # Refuse an existing output before spending time on reading the model.
-    Outputs([output], never_replaceable, fresh)
-    check_model(model)
-    policy = resolve_policy(model)
-    to_stderr(f"Exporting {policy.name} ...")
-    from haloforge.export.export import export_gguf
-
-    for_ollama = form == "ollama"
-    quantization = quantization and quantization.upper()
-    done = export_gguf(policy, output, quantization, for_ollama, fresh, Report())
+    done = run_export(model, output, form == "ollama", quantization, fresh)
     show(as_json, lambda: asdict(done), lambda: "\n".join(map(str, done.files)))
 
 

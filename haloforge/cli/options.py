@@ -76,6 +76,12 @@ control_option = setting(
     is_flag=True,
     default=None,
 )
+with_changes_option = setting(
+    "raft.with_changes",
+    "Go on from RAFT's last finished cycle although its settings or problems have changed.",
+    is_flag=True,
+    default=None,
+)
 max_turns_option = setting(
     "rollout.max_turns",
     "Above 1, the model works in episodes of at most this many turns, with a shell for bug fixes "
@@ -164,7 +170,10 @@ def settings_of(
     from haloforge.config import load_settings
 
     dotted = {name.replace("__", "."): value for name, value in flags.items()}
-    return load_settings(config, {**dotted, "ray.address": address}, assignments, defaults)
+    settings = load_settings(config, {**dotted, "ray.address": address}, assignments, defaults)
+    context = click.get_current_context(silent=True)
+    given = [p for p in context.command.params if flags.get(str(p.name))] if context else []
+    return settings.typed_as({str(p.name).replace("__", "."): p.opts[0] for p in given})
 
 
 def confirm_start(options: Mapping[str, Any], data_option: str, plan: Mapping[str, Any]) -> bool:
@@ -205,3 +214,41 @@ def share_or_file(context: click.Context, parameter: click.Parameter, value: str
         return None if value is None else float(value)
     except ValueError:
         return value
+
+
+def field_map(
+    context: click.Context, parameter: click.Parameter, values: tuple[str, ...]
+) -> dict[str, str]:
+    """Parses repeated `field=column` options into a mapping from fields to columns."""
+    columns = {}
+    for value in values:
+        name, _, column = value.partition("=")
+        if not name or not column:
+            raise click.BadParameter(
+                "expected FIELD=COLUMN, such as prompt=question if your column 'question' holds "
+                f"the prompts; found {value!r}"
+            )
+        columns[name] = column
+    return columns
+
+
+copy_option = click.option(
+    "--from",
+    "copy",
+    type=PATH_OR_URI,
+    help="Read the named dataset from this copy instead of downloading it: a file, a folder, "
+    "s3:// or gs://.",
+)
+map_option = click.option(
+    "--map",
+    "fields",
+    multiple=True,
+    metavar="FIELD=COLUMN",
+    callback=field_map,
+    help="Read a field from a column of your file, such as prompt=question. May be repeated.",
+)
+allow_test_data_option = click.option(
+    "--allow-test-data",
+    is_flag=True,
+    help="Accept a benchmark's test data, which is refused so that nobody trains on it by mistake.",
+)

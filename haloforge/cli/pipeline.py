@@ -14,6 +14,7 @@ from haloforge.cli.options import (
     setting,
     settings_of,
     shared_options,
+    with_changes_option,
 )
 from haloforge.cli.starting import say_starting
 from haloforge.console.output import json_option, show, to_stderr
@@ -34,6 +35,7 @@ _DEMO_COMPLETION_TOKENS = 64
     help="Use all problems for RAFT and the benchmark: ignore their limit and difficulty settings.",
 )
 @control_option
+@with_changes_option
 @json_option
 @shared_options
 def pipeline_command(

@@ -20,6 +20,7 @@ from haloforge.cli.options import (
     settings_of,
     train_options,
     verifier_option,
+    with_changes_option,
 )
 from haloforge.cli.starting import say_starting
 from haloforge.console.output import json_option, show, standard_output
@@ -122,6 +123,7 @@ def raft_group() -> None:
 @setting(
     "raft.output", "The folder of the run: a local path, s3:// or gs://.  [default: models/raft]"
 )
+@with_changes_option
 @click.option("--dry-run", is_flag=True, help="Print the plan and the first prompt, and exit.")
 @json_option
 @train_options

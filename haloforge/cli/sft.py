@@ -14,6 +14,7 @@ from haloforge.cli.options import (
 )
 from haloforge.cli.starting import say_starting
 from haloforge.console.output import json_option, show
+from haloforge.runtime.small_jobs import names_cluster
 from haloforge.system.process import less_garbage_collection
 
 
@@ -103,13 +104,16 @@ def train(fresh: bool, show_batch: bool, dry_run: bool, as_json: bool, **options
             return
         # Refuse an output folder that would be deleted when a Ray job ends.
         require_persistent_output(settings.sft.output)
-    say_starting(settings)
+    # A preview for this machine needs no Ray.
+    local = only_previews and not names_cluster(settings)
+    if not local:
+        say_starting(settings)
     # These imports load torch and Ray, so they come after the checks that can fail quickly.
     with less_garbage_collection():
         from haloforge.cli.render.runs import training_table
         from haloforge.cli.render.training import preview_text, preview_tree
         from haloforge.cli.render.trees import trained_tree
-        from haloforge.runtime.session import Session
+        from haloforge.runtime.shared_session import open_session
         from haloforge.stages.commands import run_sft
         from haloforge.stages.data_lengths import Work
         from haloforge.stages.lengths import choose_lengths
@@ -117,7 +121,7 @@ def train(fresh: bool, show_batch: bool, dry_run: bool, as_json: bool, **options
         from haloforge.store.layout import FINAL
         from haloforge.store.remote import displayed_location, run_folder
 
-    with Session(settings) as session:
+    with open_session(settings, local=local) as session:
         if only_previews:
             policy = session.policy(None)
             # Fit the token limits to the data, as a real run would.

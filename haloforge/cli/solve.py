@@ -52,7 +52,7 @@ def solve_command(
         halo-forge solve "Make parse() accept empty lines" --model models/agent --test pytest
     """
     from haloforge.benchmark.served import policy_to_measure
-    from haloforge.runtime.local_session import session_without_training
+    from haloforge.runtime.shared_session import open_session
     from haloforge.stages import solve
     from haloforge.stages.checkout import apply_changes
     from haloforge.store.storage import is_served
@@ -71,7 +71,7 @@ def solve_command(
     # A model behind a server's URL needs no Ray, so its session runs locally.
     if not is_served(settings.model):
         say_starting(settings)
-    with session_without_training(settings, local=is_served(settings.model)) as session:
+    with open_session(settings, trains=False, local=is_served(settings.model)) as session:
         policy = policy_to_measure(session, settings.model)
         # This chooses a tool-call format and a context length that suit the model.
         session.use_settings(solve.with_agent_defaults(settings, policy))

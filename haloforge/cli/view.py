@@ -63,6 +63,12 @@ def view_command(run: Path, host: str, port: int, require_token: bool) -> None:
     default="",
     help="Show only samples with this text in the completion or diagnostics. Case is ignored.",
 )
+@click.option(
+    "--error",
+    default="",
+    metavar="GROUP",
+    help="Show only the failures of this error group, as a benchmark names it, such as E0308.",
+)
 @click.option("--min-reward", type=float, help="Show only samples with at least this reward.")
 @click.option("--max-reward", type=float, help="Show only samples with at most this reward.")
 @click.option(

@@ -140,6 +140,17 @@ class Settings(Section):
     `sft.data` and `raft.eval_prompts`."""
 
     _resumes: tuple[Path, ...] = ()
+    _flags: dict[str, str] = {}
+
+    def typed_as(self, flags: Mapping[str, str]) -> "Settings":
+        """Returns a copy that knows the flags by which these settings were given."""
+        copy = self.model_copy()
+        copy._flags = dict(flags)
+        return copy
+
+    def as_typed(self, name: str) -> str:
+        """Returns the flag that gave the setting with this dotted name, or else that name."""
+        return self._flags.get(name, name)
 
     @property
     def resumes(self) -> tuple[Path, ...]:
@@ -285,7 +296,9 @@ def save_settings(settings: Settings, folder: Path) -> None:
     # The section `generate` configures requests to LLM servers. Its defaults are left out, because
     # they would override each server's own defaults when the file is used again.
     generate = settings.generate.model_dump(mode="json", exclude_unset=True)
-    write_atomic(path, dumped(settings.model_dump(mode="json") | {"generate": generate}))
+    tree = settings.model_dump(mode="json") | {"generate": generate}
+    tree["raft"]["with_changes"] = False  # It applies to one command, and not to all later ones.
+    write_atomic(path, dumped(tree))
 
 
 def dumped(tree: Any) -> str:

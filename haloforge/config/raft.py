@@ -74,6 +74,9 @@ class RaftSettings(Section):
     """Output folder of the RAFT run."""
     cycles: int = Field(5, ge=1)
     """Number of cycles. Each cycle samples, verifies and trains."""
+    with_changes: bool = False
+    """Go on from the last finished cycle although settings or problems have changed. The report
+    marks the change."""
     samples_per_prompt: int = Field(8, ge=1)
     """Number of completions per problem in each cycle (the group size)."""
     adaptive: bool = False

@@ -89,6 +89,12 @@ class Report:
             self._is_kept_open = False
             self._close()
 
+    def start_over(self) -> None:
+        """Closes the live display, and forgets all stages. The next stage opens a new one."""
+        self._close()
+        self._tree = Tree()
+        self._failures = 0
+
     @contextmanager
     def aside(self) -> Iterator[None]:
         """Inside the block, shows this thread's stages separately from the run's main stages. It is

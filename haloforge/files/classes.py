@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from types import ModuleType
-from typing import Self
+from typing import Any, Self
 
 from haloforge.errors import InputError, first_line
 from haloforge.system.digests import digest
@@ -49,8 +49,8 @@ class ClassSource:
         """The class's `file.py:Class` label with a digest, so that editing the file changes it."""
         return f"{self.label} {digest(self.text)}"
 
-    def load(self, place: str, pickle_by_value: bool = False) -> type:
-        """Runs the file and returns the class.
+    def run(self, place: str, pickle_by_value: bool = False) -> dict[str, Any]:
+        """Runs the file and returns its names.
 
         With `pickle_by_value`, instances can be sent to processes that have not loaded the file.
         Raises InputError with a message that begins with `place`.
@@ -67,11 +67,16 @@ class ClassSource:
         # Ray pickles a class together with its code if the class's module is not registered.
         if pickle_by_value:
             del sys.modules[module.__name__]
-        if self.class_name not in vars(module):
+        return vars(module)
+
+    def load(self, place: str, pickle_by_value: bool = False) -> type:
+        """Runs the file as `run` does, and returns the class."""
+        names = self.run(place, pickle_by_value)
+        if self.class_name not in names:
             raise InputError(
                 f"no class '{self.class_name}' in that file; check its spelling", place=place
             )
-        found = vars(module)[self.class_name]
+        found = names[self.class_name]
         if not isinstance(found, type):
             raise InputError(
                 f"{self.class_name} is not a class; put the name of a class after the colon",

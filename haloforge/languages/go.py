@@ -184,7 +184,7 @@ GO = Language(
     prints_42='package main\n\nimport "fmt"\n\nfunc main() { fmt.Println(42) }\n',
     # A whole program matches all patterns of `program`, in order. A fragment matches `part`.
     program=(re.compile(r"^package\s+main\b", re.M), re.compile(r"^func\s+main\s*\(", re.M)),
-    part=re.compile(r"^package\s+\w+\s*$|^func\s+(?:\(\w[^)\n]*\)\s*)?\w+\s*\(", re.M),
+    part=re.compile(r"^package\s+\w+\s*$|^func\s+(?:\(\w[^)\n]*\)\s*)?\w+\s*[(\[]", re.M),
     # These two patterns find code that writes output, and code that reads input.
     writes_output=re.compile(r"\b(?:F?print(?:f|ln)?|Write\w*)\b", re.I),
     reads_input=re.compile(r"\b(?:[FS]?scan\w*|Stdin|Read\w*|Args)\b", re.I),

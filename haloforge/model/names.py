@@ -70,6 +70,8 @@ def _spelling_hint(missing: Path) -> str:
                 return ""
             part = similar[0]
         existing /= part
+    if run_model(str(existing)).name == str(existing) and not is_model(existing):
+        return ""  # A folder such as `cycle_1` has a similar name, but no model.
     return f"; did you mean '{existing}'?"
 
 

@@ -64,12 +64,8 @@ class Observer:
     """
 
     def __init__(self, settings: ObserveSettings, report: Report) -> None:
-        self._settings = settings
         self._terminal = report
-        # This replaces the log handler of any earlier session in this process.
-        self._log = attach(getattr(logging, settings.log_level.upper()), report.say)
-        if not settings.enabled:
-            detach()
+        self.use_settings(settings)
         self._metrics = Metrics()
         self._activity = Activity()
         self._run: Path | None = None
@@ -89,6 +85,13 @@ class Observer:
         # The throttle keeps a flood of similar warnings out of the log.
         self._unscored_warnings = Throttle()
         self._reported_faults: set[str] = set()
+
+    def use_settings(self, settings: ObserveSettings) -> None:
+        self._settings = settings
+        # This replaces the log handler of any earlier command in this process.
+        self._log = attach(getattr(logging, settings.log_level.upper()), self._terminal.say)
+        if not settings.enabled:
+            detach()
 
     @contextmanager
     def run(self, folder: Path, stage: str, config: Mapping[str, Any]) -> Iterator[None]:
@@ -255,6 +258,7 @@ class Observer:
             "selection",
             {"raft/mean_reward": summary["mean_reward"], "raft/kept": kept}
             | {f"raft/{name}": summary.get(name) for name in ("pass_rate", "training_reward")}
+            | {f"scores/{name}": mean for name, mean in summary.get("scores", {}).items()}
             | {f"outcomes/{name}": share for name, share in shares.items()}
             | {f"health/{name}": value for name, value in health.items()},
         )

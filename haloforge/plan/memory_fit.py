@@ -180,11 +180,17 @@ def _host_misfits(hosts: list[Host], seats: list[Seats]) -> Iterator[tuple[str, 
         for phase, items in host.phases.items():
             total = sum(items.values()) / GB
             if total > workers.node.memory_gb:
+                advice = _advice(phase, items, workers)
+                if workers.node.has_local_memory:
+                    advice = (
+                        "that is this machine's memory, so set plan.node_memory_gb and "
+                        f"plan.cpus_per_node to describe another, or else {advice}"
+                    )
                 yield (
                     phase,
                     f"a node with {workers.engines} engines and {workers.trainers} trainers takes "
                     f"{total:.0f} GB of memory to {phase} ({listed(items)}), but it has only "
-                    f"{workers.node.memory_gb:.0f} GB; {_advice(phase, items, workers)}",
+                    f"{workers.node.memory_gb:.0f} GB; {advice}",
                 )
 
 

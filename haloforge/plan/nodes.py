@@ -38,6 +38,8 @@ class Node:
     """Whether the node runs only verifiers, because it has no GPU while other nodes do."""
     id: str = field(default="", compare=False)
     """Ray's id for the node. It is empty if the node is only planned."""
+    has_local_memory: bool = field(default=False, compare=False)
+    """Whether a planned node is assumed to have as much memory as this machine."""
 
 
 @dataclass
@@ -88,6 +90,7 @@ def nodes_of(settings: PlanSettings) -> list[Node]:
     memory = settings.node_memory_gb or local_memory_gb
     cpus = settings.cpus_per_node or os.cpu_count() or 1
     compute = Node(cpus, settings.gpus_per_node, memory, settings.gpu_memory_gb)
+    compute = replace(compute, has_local_memory=settings.node_memory_gb is None)
     verifier_memory = settings.verifier_memory_gb or memory
     verifier = Node(
         settings.verifier_cpus,

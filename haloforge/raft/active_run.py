@@ -13,9 +13,11 @@ import time
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 
+from haloforge.benchmark.results import RESULTS
 from haloforge.errors import AllSolvedError, HaloforgeError
 from haloforge.model.policy import Policy
 from haloforge.raft.context import RunContext
+from haloforge.raft.health import truncation_advice
 from haloforge.raft.held_out import HeldOutEvaluator
 from haloforge.raft.partial.rollouts import PartialSampler
 from haloforge.raft.phases import PHASES, TrainingCycle
@@ -26,7 +28,7 @@ from haloforge.raft.sampler import CycleSampler
 from haloforge.raft.statistics import Statistics
 from haloforge.raft.teacher_checks import compare_teacher
 from haloforge.runtime.policy_update import is_trained
-from haloforge.store.layout import CycleFolder, RunFolder
+from haloforge.store.layout import START_EVAL, CycleFolder, RunFolder
 from haloforge.store.shards import sampled_by
 from haloforge.train.objectives import Grpo, find_objective
 
@@ -43,7 +45,8 @@ def running(run: RunContext, start: Policy) -> Iterator["ActiveRun"]:
             with session.observer.phase("teacher"):
                 _prepare_teacher(run, start)
         with session.observer.phase("evaluate"):
-            active.held_out.score(start, 0)
+            is_kept = run.changes and (run.output / START_EVAL / RESULTS).is_file()
+            active.held_out.score(None if is_kept else start, 0)
         session.report.say(run.describe_cost())
         _check_partial_credit(run)
         with (
@@ -81,8 +84,9 @@ class ActiveRun:
         caller requests the next one."""
         for number in self._numbers:
             self._last = number
-            # If an old cycle's adapter was deleted to save space, only its stored score is loaded.
-            if self._policies.was_deleted(number):
+            # Only the stored score is loaded if the cycle had other settings, or if its adapter
+            # was deleted to save space.
+            if number < self._run.first_cycle or self._policies.was_deleted(number):
                 self.held_out.score(None, number)
                 self._report.reused()
                 continue
@@ -115,10 +119,13 @@ class ActiveRun:
                     "raft: every sample was already correct, so there was nothing to learn; use "
                     "harder problems in raft.prompts"
                 )
+            advice = truncation_advice(self.statistics.truncated) or (
+                "start from a stronger model in a new --output, or add --with-changes and a higher "
+                "--samples-per-prompt"
+            )
             raise HaloforgeError(
                 f"raft: none of the {self._last} cycles had samples that were good enough to train "
-                "on, so no adapter was trained; start again in a new --output with a stronger "
-                "model or a higher raft.samples_per_prompt, or raise raft.cycles to sample more"
+                f"on, so no adapter was trained; {advice}, with more --cycles"
             )
         return self._policies.of(self._last)
 

@@ -58,7 +58,7 @@ def _verifier_rewards(
 
     By default, a problem with tests has rewards of 1 and 0, because graded rewards would favour the
     least bad wrong completion if none is correct. Rewards from a custom verifier are used as they
-    are.
+    are. Those of `verify.rewards` are added.
     """
     graded = candidates["reward"].astype(np.float64)
     # A wrong completion may keep a part of its graded reward, but a trivial program keeps none.
@@ -73,7 +73,7 @@ def _verifier_rewards(
             is_custom = candidates["custom"][group] == 1
             if is_custom.any():
                 rewards[group] = _custom_rewards(graded[group], is_custom, objective)
-    return rewards
+    return rewards + candidates["added"]
 
 
 def _groups(candidates: dict[str, Array]) -> list[Array]:

@@ -3,6 +3,7 @@
 A run can only be resumed with the same identity.
 """
 
+import json
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Self
@@ -12,6 +13,7 @@ from haloforge.console.progress import Report
 from haloforge.errors import InputError
 from haloforge.model.policy import Policy
 from haloforge.raft import curriculum
+from haloforge.raft.changes import CHANGES, Change, accept_change, stored_changes
 from haloforge.raft.lengths import fitting_problems
 from haloforge.raft.rollouts import Rollouts
 from haloforge.raft.schedule import CycleSchedule, schedule_of
@@ -31,8 +33,15 @@ from haloforge.runtime.readiness import check_judges
 from haloforge.runtime.sampling.server_source import ModelServer
 from haloforge.runtime.session import Session
 from haloforge.schema import Problem
-from haloforge.store.problems_table import PROBLEMS, write_problems
-from haloforge.store.run import Identity, identity_of, open_run, stored_identity
+from haloforge.store.problems_table import PROBLEMS, add_problems, write_problems
+from haloforge.store.run import (
+    Identity,
+    claim_run,
+    identity_of,
+    open_run,
+    store_identity,
+    stored_identity,
+)
 from haloforge.tasks.problems import (
     prompts_digest,
     store_problems,
@@ -53,7 +62,7 @@ _NO_IDENTITY = {
     *("temperature", "epochs", "learning_rate", "objective"),
     *("output", "cycles", "min_samples", "eval_prompts", "eval_samples", "patience", "budget"),
     *("overlap", "eval_every", "keep_adapters", "teacher", "teacher_model"),
-    *("filter_overlong_prompts", "train_on_truncated", "allow_weak_tests"),
+    *("filter_overlong_prompts", "train_on_truncated", "allow_weak_tests", "with_changes"),
 }
 
 
@@ -77,7 +86,8 @@ class RunContext(Rollouts):
 
     @property
     def schedule(self) -> CycleSchedule:
-        return schedule_of(self.config)
+        new_rates = [change.cycle for change in self.changes if change.has_new_rate]
+        return schedule_of(self.config, first_cycle=max(new_rates, default=1))
 
     @classmethod
     def open(cls, session: Session, policy: Policy, output: Path, fresh: bool) -> Self:
@@ -97,9 +107,12 @@ class RunContext(Rollouts):
         if inputs.num_overlong:
             identity["overlong_prompts"] = inputs.num_overlong
         _report_problems(session.report, inputs)
-        # The weights must also stay the same on resuming, but they are not part of the run's id.
-        run_id = open_run(output, identity, fresh, {"weights": policy.digest})
+        claim_run(output, fresh)
+        changes = _with_new_change(session.report, inputs, identity, policy, output)
+        run_id = open_run(output, identity, noted=_noted(policy, changes))
         _store_inputs(session.report, inputs, history, output)
+        if changes:
+            add_problems(output, inputs.problems)
         return cls._build(session, inputs, policy, run_id, output)
 
     @classmethod
@@ -131,6 +144,7 @@ class RunContext(Rollouts):
             sampling=inputs.sampling,
             run_id=run_id,
             output=output,
+            changes=stored_changes(output),
             system=inputs.system,
             training=inputs.training,
             objective=objective,
@@ -237,6 +251,26 @@ def _identity(inputs: _Inputs, policy: Policy) -> Identity:
     return identity
 
 
+def _noted(policy: Policy, changes: list[Change]) -> Identity:
+    """Returns what is stored beside the run's identity, and is not part of its id."""
+    listed = {CHANGES: [change._asdict() for change in changes]} if changes else {}
+    return {"weights": policy.digest, **listed}
+
+
+def _with_new_change(
+    report: Report, inputs: _Inputs, identity: Identity, policy: Policy, output: Path
+) -> list[Change]:
+    """Returns the run's changes. If `identity` is new and may replace the stored one, it does."""
+    changes = stored_changes(output)
+    as_stored = json.loads(json.dumps(identity | _noted(policy, [])))
+    change = accept_change(output, as_stored, inputs.settings, inputs.problems)
+    if change:
+        report.say(f"raft: changed from cycle {change.cycle} on: {'; '.join(change.lines)}")
+        changes.append(change)
+        store_identity(output, identity | _noted(policy, changes))
+    return changes
+
+
 def _read_history(report: Report, inputs: _Inputs, output: Path) -> curriculum.History | None:
     """Reads and reports the problems' pass rates from an earlier run, if the setting
     `raft.history` names a source for them."""
@@ -280,6 +314,6 @@ def _store_inputs(
         curriculum.record_history(output, history)
     save_settings(inputs.settings, output)
     # The prompts of a run that began without storing its problems may differ from today's.
-    if not (output / PROBLEMS).exists():
+    if not (output / PROBLEMS).exists() or stored_changes(output):
         store_problems(output, inputs.settings.raft.prompts, inputs.settings)
     write_problems(output, inputs.problems)

@@ -103,7 +103,7 @@ def plan(
     if not chosen and not schedule_of(settings).may_skip:
         raise HaloforgeError(
             f"raft cycle {cycle}: the curriculum leaves no problem to sample ({easy} skipped as "
-            f"too easy, {hard} as too hard); start again in a new --output with other problems, "
+            f"too easy, {hard} as too hard); add --with-changes and other problems, "
             "wider raft.curriculum_bounds, or a lower raft.curriculum_rest (the number of cycles "
             "for which a problem is skipped)"
         )

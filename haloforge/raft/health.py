@@ -211,3 +211,13 @@ def rising_entropy(first: Health, last: Health) -> list[str]:
         "first cycle; if the pass rate does not rise too, halve raft.learning_rate, and lower "
         "raft.temperature to 1 if it is higher"
     ]
+
+
+def truncation_advice(truncated: float | None) -> str:
+    """Returns what to do if most completions reached the token limit, and otherwise ''."""
+    if (truncated or 0) <= 0.5:
+        return ""
+    return (
+        f"{truncated:.0%} of the completions were truncated at the token limit; add "
+        "--with-changes and a higher --max-tokens"
+    )

@@ -5,8 +5,9 @@ import os
 from pathlib import Path
 
 from haloforge.benchmark.measure import benchmark
-from haloforge.benchmark.results import RESULTS, on_common_problems, read_result
+from haloforge.benchmark.results import RESULTS, Result, on_common_problems, read_result
 from haloforge.model.policy import Policy, resolve_policy
+from haloforge.raft.changes import stored_changes
 from haloforge.raft.regression import advice
 from haloforge.raft.scores import CycleScore, comparable, fallen, last_gain
 from haloforge.runtime.session import Session
@@ -23,6 +24,7 @@ class HeldOutEvaluator:
         self._session = session
         self._run = run
         self._config = session.settings.raft
+        self._has_changed = bool(stored_changes(run))
         self.scores: list[CycleScore] = []
         if self._config.eval_prompts is None:
             session.report.say(
@@ -57,6 +59,8 @@ class HeldOutEvaluator:
                 on_card=False,
                 compared_with=compared_with,
             )
+        if self._has_changed:  # Only scores that were measured alike can be compared.
+            self.scores = [s for s in self.scores if _conditions(s.result) == _conditions(result)]
         results = on_common_problems(
             {score.cycle: score.result for score in self.scores} | {cycle: result}
         )
@@ -137,6 +141,11 @@ class HeldOutEvaluator:
             f"{gain_name} (raft.patience={patience}); the best is {best_name}"
         )
         return True
+
+
+def _conditions(result: Result) -> object:
+    sampling = result.settings.model_dump(include={"temperature", "top_p", "top_k", "max_tokens"})
+    return result.problems_digest, sampling
 
 
 def best_policy(run: Path, start: Policy) -> Policy:

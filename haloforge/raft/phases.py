@@ -256,8 +256,8 @@ class TrainingCycle:
         last = self._last_trained_before(self.number)
         before_last = self._last_trained_before(last.number)
         has_unfinished_save = is_due(last.samples / OPTIMIZER)
-        # Repeating the last training needs the policy from which that training began.
-        if has_unfinished_save and _has_policy(before_last):
+        # Repeating the last training needs its settings, and the policy from which it began.
+        if has_unfinished_save and _has_policy(before_last) and last.number >= self.run.first_cycle:
             why = f" ({pool.saving_error})" if pool and pool.saving_error else ""
             self.run.session.report.say(
                 f"raft cycle {last.number}: the optimizer's state was not saved{why}, so it is "
@@ -333,7 +333,7 @@ class TrainingCycle:
         state = before.samples / OPTIMIZER
         if before.number and not state.is_dir():
             self.run.session.report.warn(
-                f"raft cycle {self.number}: warning: {state} was deleted, so the optimizer is "
+                f"raft cycle {self.number}: warning: {state} is missing, so the optimizer is "
                 "reset; training continues from the current weights, with Adam's moments at zero"
             )
         state_before = state if state.is_dir() else None

@@ -77,10 +77,10 @@ class RegressionWatch:
         self._remember(rates)
 
     def _read_cycles_before(self, cycle: int) -> None:
-        """Restores the pass rates of the earlier cycles of a resumed run."""
+        """Restores the pass rates of the earlier cycles that had the current settings."""
         by_cycle: dict[int, list[PassRate]] = {}
         for rate in recorded_rates(self._run.output):
-            if 0 < rate.cycle < cycle:
+            if self._run.first_cycle <= rate.cycle < cycle:
                 by_cycle.setdefault(rate.cycle, []).append(rate)
         for number in sorted(by_cycle):
             self._remember(by_cycle[number])

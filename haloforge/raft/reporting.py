@@ -67,6 +67,13 @@ def selection_warnings(run: RunContext, selection: Selection) -> list[str]:
             f"not scored: {selection.faults}; fix the tests, or leave these problems out with "
             "raft.exclude"
         )
+    if selection.cycle == 1:
+        lines += [
+            f"the reward '{reward.column}' is 0 for every sample, so it teaches nothing; "
+            "`halo-forge samples RUN --outcome passed --full` shows what it reported"
+            for reward in run.session.settings.verify.rewards
+            if selection.scores.get(reward.column) == 0
+        ]
     # A cycle with fewer than `min_samples` samples to train on does not train at all.
     if selection.rows >= run.config.min_samples:
         # Only the number of optimizer steps is needed, so each sample gets a dummy length of 1.

@@ -27,6 +27,7 @@ from haloforge.config.raft import RaftSettings
 from haloforge.errors import HaloforgeError
 from haloforge.model.policy import Policy
 from haloforge.raft import curriculum
+from haloforge.raft.changes import Change
 from haloforge.raft.curriculum import CyclePlan, LatestRates
 from haloforge.raft.epochs import Epochs
 from haloforge.raft.refilling import Refiller
@@ -58,8 +59,15 @@ class Rollouts:
     sampling: Sampling
     run_id: str
     output: Path
+    changes: Sequence[Change] = field(default=(), kw_only=True)
+    """How the run's settings have changed since it began."""
     rates: LatestRates = field(default_factory=LatestRates, init=False)
     """Each problem's latest pass rate, from which the curriculum chooses."""
+
+    @property
+    def first_cycle(self) -> int:
+        """The first cycle that has the current settings."""
+        return self.changes[-1].cycle if self.changes else 1
 
     @cached_property
     def epochs(self) -> Epochs:

@@ -6,8 +6,9 @@ In the code, `place` is a problem's position in the list of problems, and `index
 sample's number within its problem.
 """
 
+import math
 from array import array
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -18,6 +19,7 @@ from haloforge.benchmark.scoring import AnswerReader
 from haloforge.errors import InfraError
 from haloforge.raft.health import Array, Health, HealthMeter
 from haloforge.schema import UNSCORED, Outcome, Problem, digest
+from haloforge.schema.sample import scores_in
 from haloforge.store.dropped import Dropped
 from haloforge.store.judged import FAULTLESS_OUTCOMES, is_solved, read_joined
 from haloforge.verify.answers import ProgramTraits
@@ -26,7 +28,7 @@ from haloforge.verify.settings import VerifySettings
 OUTCOMES = [outcome.value for outcome in Outcome]
 # These are the columns that are read from the stored samples and their verdicts.
 _READ = ["sample_id", "problem_id", "index", "finish_reason", "num_tokens", "logprob_sum"]
-_READ += ["outcome", "reward", "sandbox_tier", "program_hash", "trivial", "custom_reward"]
+_READ += ["outcome", "reward", "sandbox_tier", "program_hash", "trivial", "custom_reward", "scores"]
 # Shards store rewards as 32-bit floats, in which 0.7 becomes 0.69999999.
 _REWARD_ROUNDING = 1e-6
 # This maps each column of the table of training candidates to its `array` type code.
@@ -34,6 +36,7 @@ _COLUMNS = {
     "problem": "i",
     "index": "i",
     "reward": "f",
+    "added": "f",
     "outcome": "b",
     "solved": "b",
     "draw": "Q",
@@ -49,11 +52,12 @@ _COLUMNS = {
 
 
 class Candidates:
-    """A table of the samples that may be trained on, which takes 45 bytes per sample.
+    """A table of the samples that may be trained on, which takes 49 bytes per sample.
 
     These columns need an explanation:
 
     - `problem` is an index into the problems, and `outcome` is an index into `OUTCOMES`.
+    - `added` is the weighted sum of the scores of `verify.rewards` that count for the sample.
     - `draw` is a seeded random number that breaks ties.
     - `form` is a digest of the program, which is used to find duplicates.
     - `shard` and `row` locate the sample's text.
@@ -122,6 +126,8 @@ class Scan:
         self._best_only = best_only
         self._meter = HealthMeter()
         self._rewards: Counter[float] = Counter()
+        self._added_rewards = verify.rewards
+        self._scores: defaultdict[str, array[float]] = defaultdict(lambda: array("d"))
         self._attempt = attempt
         self.candidates = candidates or Candidates()
         self.judged = np.zeros(len(problems), np.int64)
@@ -160,7 +166,8 @@ class Scan:
         program = program or self._reader.read(sample, outcome, place, verdict)
         solved = is_solved(outcome, program.trivial, self.has_tests[place])
         cut_off = sample["finish_reason"] == "length"
-        self._count_scored(place, sample, program, reward, solved, cut_off)
+        scores = scores_in(verdict)
+        self._count_scored(place, sample, program, reward, scores, solved, cut_off)
         custom = bool(verdict.get("custom_reward"))
         self.has_custom_rewards |= custom
         is_good = self._reaches_threshold(place, outcome, reward, custom)
@@ -177,6 +184,11 @@ class Scan:
             problem=place,
             index=sample["index"],
             reward=reward,
+            added=sum(
+                each.weight * scores.get(each.column, 0)
+                for each in self._added_rewards
+                if solved or not each.only_if_passed
+            ),
             solved=solved,
             outcome=OUTCOMES.index(outcome),
             draw=int(digest(self._seed, sample["sample_id"]), 16),
@@ -213,6 +225,7 @@ class Scan:
         sample: Mapping[str, Any],
         program: ProgramTraits,
         reward: float,
+        scores: Mapping[str, float],
         solved: bool,
         cut_off: bool,
     ) -> None:
@@ -221,6 +234,8 @@ class Scan:
         if self._first_round is None or sample["index"] < self._first_round:
             self._meter.add(place, program, sample["num_tokens"], sample["logprob_sum"], cut_off)
             self._rewards[reward] += 1
+            for name, score in scores.items():
+                self._scores[name].append(score)
             judged_counts, solved_counts = self.first_round_counts
             judged_counts[place] += 1
             solved_counts[place] += solved
@@ -262,6 +277,11 @@ class Scan:
         """The mean reward. It is summed in sorted order, so the samples' order has no effect."""
         total = sum(reward * number for reward, number in sorted(self._rewards.items()))
         return total / max(1, self._rewards.total())
+
+    @property
+    def mean_scores(self) -> dict[str, float]:
+        """The mean of each reward in `verify.rewards`, over the samples that have its score."""
+        return {name: math.fsum(each) / len(each) for name, each in sorted(self._scores.items())}
 
     @property
     def health(self) -> Health:

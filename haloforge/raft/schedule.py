@@ -26,6 +26,8 @@ class CycleSchedule:
     """Long cycles, as in RAFT: each cycle samples all problems and is a separate training run."""
 
     config: RaftSettings
+    first_cycle: int = 1
+    """The cycle at which the learning rate's schedule begins, which a new rate restarts."""
     is_short: ClassVar[bool] = False
     """If true, a cycle is reported in one line, and a collapse (a loss of variety in the
     completions) is measured over several cycles."""
@@ -55,7 +57,7 @@ class CycleSchedule:
 
     def training(self, training: TrainSettings, cycle: int, num_samples: int) -> TrainSettings:
         """Returns the training settings of a cycle that has at most `num_samples` samples."""
-        rate = self.config.learning_rate_of(cycle, training.learning_rate)
+        rate = self.config.learning_rate_of(cycle - self.first_cycle + 1, training.learning_rate)
         return training.model_copy(update={"learning_rate": rate})
 
     def step_warnings(self, steps: int, cycle: int, objective: Objective) -> list[str]:
@@ -98,11 +100,11 @@ class ShortCycleSchedule(CycleSchedule):
     def training(self, training: TrainSettings, cycle: int, num_samples: int) -> TrainSettings:
         """Returns a cycle's training settings. The learning-rate schedule spans all cycles, so the
         rate is constant within a cycle. The batch size only decides the number of workers."""
-        cycles = self.config.cycles
+        cycles = self.config.cycles - self.first_cycle + 1
         # In a short run, the minimum warm-up takes at most a third of the cycles.
         min_warmup = min(_MIN_WARMUP, cycles // 3) if training.warmup_ratio else 0
         changes = {
-            "learning_rate": learning_rate(cycle - 1, cycles, training, min_warmup),
+            "learning_rate": learning_rate(cycle - self.first_cycle, cycles, training, min_warmup),
             "schedule": "constant",
             "warmup_ratio": 0.0,
             "batch_size": math.ceil(num_samples / self.steps),
@@ -113,5 +115,6 @@ class ShortCycleSchedule(CycleSchedule):
         return []
 
 
-def schedule_of(config: RaftSettings) -> CycleSchedule:
-    return ShortCycleSchedule(config) if config.problems_per_cycle else CycleSchedule(config)
+def schedule_of(config: RaftSettings, first_cycle: int = 1) -> CycleSchedule:
+    kind = ShortCycleSchedule if config.problems_per_cycle else CycleSchedule
+    return kind(config, first_cycle)

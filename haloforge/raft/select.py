@@ -12,7 +12,7 @@ of its program, and `weight` is its weight in the loss.
 
 import math
 from collections.abc import Iterator, Sequence
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass, field, replace
 from functools import lru_cache, partial
 from itertools import chain
 from pathlib import Path
@@ -27,7 +27,7 @@ from haloforge.console.names import at_fault
 from haloforge.errors import HaloforgeError, InfraError
 from haloforge.raft import training_set
 from haloforge.raft.advantages import advantages, training_rewards
-from haloforge.raft.health import Health
+from haloforge.raft.health import Health, truncation_advice
 from haloforge.raft.rounds import first_round
 from haloforge.raft.scan import OUTCOMES, Scan
 from haloforge.raft.selection_rules import apply_rules, skipped_size
@@ -98,6 +98,8 @@ class Selection:
     """The number of samples that have no gradient, but count in the mean of the loss."""
     skipped_tokens: int = 0
     """The number of tokens in the samples that `skipped_rows` counts."""
+    scores: dict[str, float] = field(default_factory=dict)
+    """The mean score of each reward in `verify.rewards`, in the first round."""
 
     @property
     def faults(self) -> str:
@@ -147,13 +149,16 @@ class Selection:
         if may_skip:
             return
         faults = f" ({self.faults})" if self.faults else ""
+        if advice := truncation_advice(self.health.truncated):
+            raise HaloforgeError(f"{too_few}{faults}, and {advice}")
         lower_minimum = "lower raft.min_samples, or " if self.rows else ""
         lower_threshold = (
-            ", a lower raft.reward_threshold" if "below_threshold" in self.dropped else ""
+            " or a lower --reward-threshold" if "below_threshold" in self.dropped else ""
         )
         raise HaloforgeError(
-            f"{too_few}{faults}; {lower_minimum}start again in a new --output with a stronger "
-            f"model (from SFT){lower_threshold} or a higher raft.samples_per_prompt"
+            f"{too_few}{faults}; {lower_minimum}add --with-changes and a higher "
+            f"--samples-per-prompt{lower_threshold}, or start from a stronger model (from SFT) in "
+            "a new --output"
         )
 
 
@@ -324,6 +329,7 @@ def _count_selection(
         has_tests=bool(scan.has_tests.any()),
         skipped_rows=int(skipped.rows),
         skipped_tokens=int(skipped.tokens),
+        scores=scan.mean_scores,
     )
 
 

@@ -34,7 +34,7 @@ def apply_rules(
     samples. The argument `solved` counts each problem's solving samples including repairs.
     """
     problem = candidates["problem"]
-    reward = candidates["reward"]
+    reward = candidates["reward"] + candidates["added"]
     tiebreak = candidates["draw"]
     is_first = candidates["attempt"] == 1
     # `np.lexsort` sorts by its last key first, so duplicates become neighbours, the best first.

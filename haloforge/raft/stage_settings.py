@@ -119,6 +119,8 @@ def with_original_defaults(settings: Settings, output: Path) -> Settings:
     except (KeyError, TypeError):
         return settings
     raft = settings.raft
+    if ("objective" in begun) != (raft.objective != "raft"):
+        return settings  # The run goes on with another objective, which has its own defaults.
     first_default = FIRST_DEFAULTS["RaftSettings.reward_threshold"]
     if raft.reward_threshold is None and threshold in (first_default, 1.0):
         raft = raft.model_copy(update={"reward_threshold": threshold})

@@ -15,6 +15,7 @@ from haloforge.console.stages import duration
 from haloforge.model.adapter import AdapterInfo, read_info
 from haloforge.model.policy import Policy
 from haloforge.model.probe import stored_check
+from haloforge.raft.changes import stored_changes
 from haloforge.raft.health import MIN_SAMPLES, WINDOW, Health, mean_health, rising_entropy, warnings
 from haloforge.raft.regression import stored_warning
 from haloforge.raft.scores import CycleScore
@@ -100,6 +101,12 @@ class Statistics:
         rates = {cycle["selection"].get("pass_rate") for cycle in self._records}
         return rates == {1}
 
+    @property
+    def truncated(self) -> float | None:
+        """The share of the last recorded cycle's completions that reached the token limit."""
+        share: float | None = self._records[-1]["selection"].get("health", {}).get("truncated")
+        return share
+
     def close(self) -> None:
         """Writes the file if it lacks any records. More records may be added afterwards."""
         if self._written < len(self._records):
@@ -137,6 +144,9 @@ def record(run: Path, cycle: int, score: CycleScore | None) -> dict[str, Any]:
         "policy": training.get("sampled_by", info.parent),
         "adapter": None if cycle_folder.is_skipped else cycle_folder.adapter.name,
         "learning_rate": training.get("learning_rate"),
+        "changes": [
+            line for each in stored_changes(run) if each.cycle == cycle for line in each.lines
+        ],
         "plan": training.get("plan"),
         "rounds": training.get("rounds"),
         "budget_used_up": training.get("budget_used_up", False),
@@ -217,6 +227,7 @@ def step_line(found: Mapping[str, Any], cycles: int) -> str:
     figures = (
         ("reward", selection.get("training_reward"), ".3f"),
         ("pass rate", selection.get("pass_rate"), ".1%"),
+        *((name, score, ".3f") for name, score in selection.get("scores", {}).items()),
         ("entropy", health.get("nats_per_token"), ".3f"),
         ("length", health.get("mean_tokens"), ".0f"),
         ("truncated", health.get("truncated"), ".1%"),

@@ -172,6 +172,8 @@ class Teacher:
             # A conversation with tools that an infrastructure error ended does not count as a try.
             return
         name = row["problem_id"]
+        if name not in self._problems:  # The run has gone on without this problem.
+            return
         self._sampled_indices[name].add(row["index"])
         tested = self._session.settings.verify.is_tested(self._problems[name])
         is_whole = row["finish_reason"] != "length" and not row["trivial"]

@@ -1,13 +1,13 @@
-"""A session for small jobs, which starts no Ray."""
+"""A session for small jobs and previews, which starts no Ray."""
 
 import signal
 import threading
 from typing import Self
 
-from haloforge.config import Settings
 from haloforge.runtime.session import Session
+from haloforge.runtime.this_machine import ThisMachine
 from haloforge.store.cgroups import usable_cores
-from haloforge.system.placement import Fleet, Placement, fleet
+from haloforge.system.placement import Fleet, fleet
 from haloforge.verify.workers.pool import LocalVerifiers
 
 
@@ -16,6 +16,7 @@ class LocalSession(Session):
     its samples are judged by threads of this process."""
 
     _kind_of_verifiers = LocalVerifiers
+    _kind_of_nodes = ThisMachine
 
     def __enter__(self) -> Self:
         # Make SIGTERM raise KeyboardInterrupt, so that the job cleans up as after Ctrl-C. Only the
@@ -30,16 +31,3 @@ class LocalSession(Session):
     def fleet(self) -> Fleet:
         """The size of the pool of verifiers, which follows from this machine's cores."""
         return fleet(self.settings.ray.num_cpus or usable_cores(), self.settings.verify)
-
-    @property
-    def placement(self) -> Placement:
-        """Always raises, because a placement assigns hardware to engines and trainers."""
-        raise RuntimeError(
-            "a local session has no engines or trainers; use `Session`, which starts Ray"
-        )
-
-
-def session_without_training(settings: Settings, local: bool) -> Session:
-    """Returns a session for judging or benchmarking. If `local` is true, it uses no Ray."""
-    kind = LocalSession if local else Session
-    return kind(settings, trains=False)

@@ -4,7 +4,6 @@ The estimate comes from the package `plan`, which describes a machine as a `Node
 other functions here find the sizes of the GPUs for such estimates.
 """
 
-import os
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
@@ -17,7 +16,7 @@ from haloforge.plan.nodes import Node, seat, smallest_gpu_gb
 from haloforge.plan.shape import shape_at
 from haloforge.plan.staying import staying_if_both_fit
 from haloforge.runtime.each_node import NodeInfo, on_each_node
-from haloforge.runtime.nvidia_driver import gpu_sizes
+from haloforge.runtime.nvidia_driver import gpu_sizes, visible_gpu_sizes
 from haloforge.system.placement import Part, Placement
 
 # These are the phases of a run in which engines or trainers may lack memory. They are the keys of
@@ -37,12 +36,7 @@ def with_local_gpus(settings: Settings) -> Settings:
     set_by_user = settings.plan.model_fields_set
     if "gpus_per_node" in set_by_user:
         return settings
-    sizes = gpu_sizes()
-    # Count only the visible GPUs, as Ray does.
-    visible = os.environ.get("CUDA_VISIBLE_DEVICES")
-    if visible is not None:
-        num_visible = sum(device.strip() not in ("", "-1") for device in visible.split(","))
-        sizes = sizes[:num_visible]
+    sizes = visible_gpu_sizes()
     if not sizes:
         return settings
     # The sizes are sorted with the largest first, so the last is the smallest GPU's.

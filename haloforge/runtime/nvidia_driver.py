@@ -1,5 +1,6 @@
 """Queries the NVIDIA driver and its GPUs through the driver's library NVML, as Ray does."""
 
+import os
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -117,3 +118,11 @@ def _gpu(nvml: Any, handle: Any) -> Gpu:
         exclusive=exclusive,
         processes=processes,
     )
+
+
+def visible_gpu_sizes() -> list[float]:
+    """Returns the sizes of as many GPUs as CUDA_VISIBLE_DEVICES lets Ray count."""
+    visible = os.environ.get("CUDA_VISIBLE_DEVICES")
+    if visible is None:
+        return gpu_sizes()
+    return gpu_sizes()[: sum(device.strip() not in ("", "-1") for device in visible.split(","))]

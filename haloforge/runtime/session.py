@@ -14,6 +14,7 @@ from cachetools import LRUCache
 from haloforge.config import Settings
 from haloforge.console.progress import Report
 from haloforge.console.quiet import native_stderr_to
+from haloforge.errors import InputError
 from haloforge.model.bases import Base
 from haloforge.model.card import correct_card
 from haloforge.model.policy import Policy
@@ -21,6 +22,7 @@ from haloforge.observe.observer import Observer
 from haloforge.runtime.connection import connect, log_folder
 from haloforge.runtime.default_model import default_model, policy_of_run
 from haloforge.runtime.each_node import alive_nodes
+from haloforge.runtime.nodes import Nodes
 from haloforge.runtime.outage_watch import OutageWatch
 from haloforge.runtime.workers.engines import Engines
 from haloforge.runtime.workers.room import Room
@@ -44,13 +46,14 @@ class Session:
     """
 
     _kind_of_verifiers = Verifiers
+    _kind_of_nodes = Nodes
 
     def __init__(self, settings: Settings, trains: bool = True, may_stay: bool = True) -> None:
         self.report = Report()
         self.observer = Observer(settings.observe, self.report)
         self.private = False
         """Whether the session started a private Ray, which no other run uses."""
-        self.room = Room(settings, self.report, trains, self._release_workers)
+        self.room = Room(settings, self.report, trains, self._release_workers, self._kind_of_nodes)
         self.trainers = Trainers(self.room)
         self.verifiers = self._kind_of_verifiers(
             lambda: self.fleet, settings.rollout.episodes_per_verifier, self.observer
@@ -105,6 +108,22 @@ class Session:
             finally:
                 self._closing.close()
 
+    def begin_command(self, settings: Settings) -> None:
+        """Goes on with the settings of another command. The engines stay if they suit them."""
+        self.observer.use_settings(settings.observe)
+        self.engines.begin_command()
+        self.room.replan(settings)
+
+    def end_command(self, error: BaseException | None) -> None:
+        """Releases all workers but the engines. They go too if `error` may have left requests."""
+        if error is not None and not isinstance(error, InputError):
+            traceback.clear_frames(error.__traceback__)
+            self.engines.release()
+        self.trainers.release()
+        self.verifiers.release()
+        self.observer.close(error)
+        self.report.start_over()
+
     @property
     def settings(self) -> Settings:
         return self.room.settings
@@ -152,7 +171,7 @@ class Session:
     def room_for_trainers(self) -> Placement:
         """Has the engines leave the trainers' GPUs, and returns the trainers' placement."""
         self.engines.sleep()
-        return self.trainers.placement(self.engines.num_alive(), bool(self.engines.start_seconds))
+        return self.trainers.placement(self.engines.num_alive(), self.engines.have_run)
 
     def _release_workers(self) -> None:
         self.engines.release()

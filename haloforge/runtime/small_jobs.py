@@ -40,3 +40,11 @@ def benchmarks_locally(settings: "Settings", models: Sequence[str | None] = ()) 
     # always run in Ray actors.
     are_served = all(is_served(name or settings.model or "") for name in models or [None])
     return are_served and settings.rollout.max_turns == 1 and judges_locally(settings)
+
+
+def reads_locally(settings: "Settings", files: Sequence[str]) -> bool:
+    """Returns whether `files` are processed without Ray: if they are small, and no cluster is
+    named."""
+    from haloforge.files.streams import is_small
+
+    return not files or (not names_cluster(settings) and is_small(files))

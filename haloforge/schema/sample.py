@@ -9,6 +9,7 @@ from types import NoneType
 from typing import Any, get_args
 
 import pyarrow as pa
+from pydantic import field_validator
 
 from haloforge.schema.problem import Row
 from haloforge.system.digests import digest
@@ -188,6 +189,18 @@ class Verdict(Row):
     """What the program did in a numbered test: the beginning of its output, or in parentheses how
     it failed."""
     cause: VerdictCause | None = None
+    scores: dict[str, float] | None = None
+    """The score of each reward in `verify.rewards` that applies, if there is a program."""
+
+    @field_validator("scores", mode="before")
+    @classmethod
+    def _from_pairs(cls, scores: Any) -> Any:
+        return dict(scores) if isinstance(scores, list) else scores
+
+
+def scores_in(verdict: Mapping[str, Any]) -> dict[str, float]:
+    """Returns the scores in a verdict's row. Arrow reads a map as a list of pairs."""
+    return dict(verdict.get("scores") or ())
 
 
 _ARROW_TYPES: dict[Any, pa.DataType] = {
@@ -197,6 +210,7 @@ _ARROW_TYPES: dict[Any, pa.DataType] = {
     int: pa.int32(),
     float: pa.float32(),
     bool: pa.bool_(),
+    dict[str, float]: pa.map_(pa.string(), pa.float64()),
     list[int]: pa.list_(pa.int32()),
     list[bool]: pa.list_(pa.bool_()),
     list[float]: pa.list_(pa.float32()),

@@ -46,6 +46,9 @@ def choose_lengths(session: Session, work: Work) -> None:
     work = replace(work, policies=_sampling_policies(session.settings, work))
     unset = [name for name in _lengths_in_use(work) if not _is_set(session.settings, name)]
     stored = _stored_lengths(work)
+    if work.raft and session.settings.raft.with_changes and not work.sft:
+        # Longer completions or new problems may need more room.
+        stored = {name: stored[name] for name in stored if name == MAX_TOKENS}
     resumed = {name: stored[name] for name in unset if name in stored}
     to_choose = [name for name in unset if name not in resumed]
     settings = _with_values(session.settings, resumed)

@@ -23,6 +23,7 @@ from haloforge.raft.cycle import raft
 from haloforge.raft.held_out import best_policy
 from haloforge.raft.lengths import fitting_problems
 from haloforge.runtime.session import Session
+from haloforge.runtime.shared_session import open_session
 from haloforge.stages.control import Control
 from haloforge.stages.data_lengths import Work
 from haloforge.stages.last_weights import offering_last_weights
@@ -68,7 +69,7 @@ def pipeline(settings: Settings, fresh: bool = False) -> dict[str, Result]:
     benchmarks = [settings, *extra_settings(settings).values()]
     with (
         offering_last_weights("raft train --checkpoint", output / "raft", output / "sft"),
-        Session(with_long_context(settings, benchmarks)) as session,
+        open_session(with_long_context(settings, benchmarks)) as session,
         session.observer.run(output, "pipeline", config),
     ):
         session.require_shared(output)

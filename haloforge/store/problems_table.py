@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import pyarrow as pa
+import pyarrow.compute as pc
 import pyarrow.parquet as pq
 
 from haloforge.console.sanitize import decoded
@@ -43,14 +44,34 @@ tested, and `extraction` names the benchmark whose method extracts them from com
 def write_problems(folder: Path, problems: Sequence[Problem]) -> None:
     """Writes `problems.parquet` and `tests.parquet` to the run folder `folder`.
 
-    Existing files are kept, because a run can only be resumed with the same problems.
+    Existing files are kept.
     """
     if any(problem.tests for problem in problems) and not (folder / TESTS).exists():
         _write_tests(folder / TESTS, problems)
     path = folder / PROBLEMS
     if path.exists():
         return
-    table = pa.Table.from_pylist(list(map(problem_row, problems)), schema=PROBLEMS_SCHEMA)
+    _write(path, pa.Table.from_pylist(list(map(problem_row, problems)), schema=PROBLEMS_SCHEMA))
+
+
+def add_problems(folder: Path, problems: Sequence[Problem]) -> None:
+    """Adds the problems that the run in `folder` has not stored yet."""
+    rows = [*stored_problems(folder / PROBLEMS)]
+    known = {row["problem_id"] for row in rows}
+    new = [problem for problem in problems if problem.problem_id not in known]
+    if not new:
+        return
+    if any(problem.tests for problem in new):
+        tests = pq.read_table(folder / TESTS)
+        tests = tests.filter(pc.is_in(tests["problem_id"], pa.array([*known], pa.string())))
+        tests = pa.concat_tables([tests, _tests_table(new)]).sort_by("problem_id")
+        _write(folder / TESTS, tests)
+    _write(
+        folder / PROBLEMS, pa.Table.from_pylist([*rows, *map(problem_row, new)], PROBLEMS_SCHEMA)
+    )
+
+
+def _write(path: Path, table: pa.Table) -> None:
     with atomic_run_file(path) as file:
         pq.write_table(table, file, compression="zstd")
 
@@ -63,12 +84,16 @@ def _write_tests(path: Path, problems: Sequence[Problem]) -> None:
         pq.ParquetWriter(file, _TESTS_SCHEMA, compression="zstd") as out,
     ):
         for start in range(0, len(ordered), _PROBLEMS_PER_ROW_GROUP):
-            rows = [
-                {"problem_id": problem.problem_id, "number": number, **shortened(test).model_dump()}
-                for problem in ordered[start : start + _PROBLEMS_PER_ROW_GROUP]
-                for number, test in enumerate(problem.tests[:STORED_TESTS], 1)
-            ]
-            out.write_table(pa.Table.from_pylist(rows, _TESTS_SCHEMA))
+            out.write_table(_tests_table(ordered[start : start + _PROBLEMS_PER_ROW_GROUP]))
+
+
+def _tests_table(problems: Sequence[Problem]) -> pa.Table:
+    rows = [
+        {"problem_id": problem.problem_id, "number": number, **shortened(test).model_dump()}
+        for problem in problems
+        for number, test in enumerate(problem.tests[:STORED_TESTS], 1)
+    ]
+    return pa.Table.from_pylist(rows, _TESTS_SCHEMA)
 
 
 def shortened(test: Test) -> Test:

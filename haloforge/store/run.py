@@ -92,6 +92,15 @@ def identity_of(settings: BaseModel, exclude: Collection[str] = ()) -> Identity:
     return identity
 
 
+def claim_run(folder: Path, fresh: bool = False) -> None:
+    """Locks the folder, which must be empty or hold an identity file, even a corrupt one."""
+    claim(folder, (IDENTITY, IDENTITY + CORRUPT), fresh)
+
+
+def store_identity(folder: Path, identity: Identity) -> None:
+    write_atomic(folder / IDENTITY, json.dumps(identity, indent=2, sort_keys=True) + "\n")
+
+
 def open_run(
     folder: Path, identity: Identity, fresh: bool = False, noted: Identity | None = None
 ) -> str:
@@ -109,16 +118,14 @@ def open_run(
     than a run, or if the stored identity is unknown or different. The message lists the
     differences.
     """
-    # Lock the folder. It must be empty, or hold an identity file, even one set aside as corrupt.
-    claim(folder, (IDENTITY, IDENTITY + CORRUPT), fresh)
+    claim_run(folder, fresh)
     path = folder / IDENTITY
     text = json.dumps(identity, indent=2, sort_keys=True)
     identity = json.loads(text)  # Normalise the values to the form that the file will have.
     noted = noted or {}
     before = _read_identity(path, digest(text)) if path.is_file() else None
     if before is None:
-        stored = json.dumps({**identity, **noted}, indent=2, sort_keys=True)
-        write_atomic(path, stored + "\n")
+        store_identity(folder, {**identity, **noted})
         return digest(text)
     # A noted value that the stored identity lacks is filled in, so it does not count as a change.
     changed = differences({**noted, **before}, {**identity, **noted})

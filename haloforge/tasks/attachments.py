@@ -71,8 +71,8 @@ _ASK_FOR_FILES = "Answer with these files, each in a code block after a line wit
 
 
 def implied_judge(row: Mapping[str, Any]) -> str | None:
-    """Returns the judge that a row names. If it names none, returns `calls`, `patch`, `project` or
-    `sql` if the row has that judge's fields, and otherwise None."""
+    """Returns the judge that a row names. If it names none, returns `calls`, `patch`, `project`,
+    `program` or `sql` if the row has that judge's fields, and otherwise None."""
     if row.get("judge"):
         return str(row["judge"])
     if row.get("signature") and not row.get("test_code") and _has_typed_calls(row):
@@ -83,6 +83,9 @@ def implied_judge(row: Mapping[str, Any]) -> str | None:
     has_files = row.get("test_code") and isinstance(row.get("files"), dict) and row["files"]
     if row.get("test_command") or row.get("solution_files") or has_files:
         return "project"
+    language = language_of(str(row.get("language") or "")) or "python"
+    if row.get("test_code") and language not in ("python", "sql"):
+        return "program"
     has_tests = row.get("tests") or row.get("test_code")
     is_sql = str(row.get("language") or "sql").lower() in ("sql", "sqlite")
     if not is_sql or has_tests:

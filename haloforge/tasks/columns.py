@@ -4,8 +4,9 @@ Ignoring a misspelt `tests` column would silently leave the problems without the
 tests.
 """
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Mapping
 from functools import lru_cache
+from typing import Any
 
 from haloforge.errors import InputError
 from haloforge.schema import Problem
@@ -31,11 +32,18 @@ def may_hold_tests(column: str) -> bool:
     return mentions_tests or column in (*VERL_REWARD_COLUMNS, *known_test_columns)
 
 
-def refuse_misspelt(unknown: Iterable[str], fields: Collection[str], place: str) -> None:
+def field_for_tests(value: Any) -> str:
+    """Returns the field that takes tests like `value`: code is `test_code`, and data is `tests`."""
+    is_code = isinstance(value, str) and not value.lstrip().startswith(("[", "{"))
+    return "test_code" if is_code else "tests"
+
+
+def refuse_misspelt(unknown: Mapping[str, Any], fields: Collection[str], place: str) -> None:
     """Raises InputError if one of the `unknown` columns looks like a misspelling of one of the
     `fields`. `place` is the row's file and line, for the message."""
-    for column in unknown:
+    for column, value in unknown.items():
         if field := intended_field(column, frozenset(fields)):
+            field = field_for_tests(value) if field == "tests" else field
             raise InputError(
                 f"field '{column}' is unknown; did you mean '{field}'? Rename it, or "
                 f"convert the file with `halo-forge data prepare --map {field}={column}`",

@@ -241,7 +241,7 @@ def _pair_fields(
         if is_known and field not in fields:
             fields[field] = value
         elif not is_known and _can_be_dropped(name, value):
-            refuse_misspelt([name], _ALL_PAIR_COLUMNS, place)
+            refuse_misspelt({name: value}, _ALL_PAIR_COLUMNS, place)
         else:
             column_by_field = {renames.get(column, column): column for column in filled}
             options = _map_options(question_column, answer_column, column_by_field)

@@ -131,8 +131,8 @@ def encode_rows(
     `purpose` is a verb for error messages, and `places` finds the model's folder on this node.
 
     `rows` may be a stream, which Ray tasks encode in chunks. A single chunk is encoded in this
-    process, because that is faster. Raises InputError if a conversation is invalid or no row is
-    left, and InfraError if Ray fails.
+    process, because that is faster, and so are all if Ray is not running. Raises InputError if a
+    conversation is invalid or no row is left, and InfraError if Ray fails.
     """
     stream = _chunks(rows)
     # Reading two chunks shows whether there is more than one.
@@ -142,8 +142,10 @@ def encode_rows(
     folder = places.here(base_path)
     tokenizer = chat.tokenizer_in(str(folder), template)
     encoding = Encoding(tokenizer, max_length, thoughts, chat.trained_end_id(tokenizer, folder))
-    if len(first_chunks) == 1:
-        encoded = [_encode(first_chunks[0], encoding)]
+    import ray
+
+    if len(first_chunks) == 1 or not ray.is_initialized():
+        encoded = [_encode(chunk, encoding) for chunk in chain(first_chunks, stream)]
     else:
         encoded = _encode_in_tasks(chain(first_chunks, stream), encoding, cpus_per_task, purpose)
     examples = _examples_of(encoded)

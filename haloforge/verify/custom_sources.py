@@ -92,7 +92,7 @@ def find_custom_verifier(name: str) -> VerifierSource | None:
     """Returns the custom verifier that `name` refers to: `path.py:Class`, `cmd:COMMAND` or an entry
     point. Returns None for any other name, and raises InputError for an invalid verifier."""
     if name.startswith(COMMAND):
-        return _parse_command(name)
+        return parse_command(name, f"verifier {name}")
     # This reads the file if `name` has the form `path.py:Class`, and otherwise gives None.
     class_source = ClassSource.find(name, f"verifier {name}")
     if class_source:
@@ -122,15 +122,15 @@ def _package_digest(module: str) -> str:
     return digest(*(path.read_text(errors="replace") for path in files))
 
 
-def _parse_command(name: str) -> VerifierSource:
-    """Parses a `cmd:` verifier, and reads the local files that its command line names."""
+def parse_command(name: str, place: str) -> VerifierSource:
+    """Parses a `cmd:` verifier or reward, and reads the local files that its command line names."""
     try:
         words = shlex.split(name.removeprefix(COMMAND))
     except ValueError as error:
-        raise InputError(f"verifier {name}: {error}") from None
+        raise InputError(f"{place}: {error}") from None
     if not any(FILE in word for word in words):
         raise InputError(
-            f"verifier {name}: the command has no {FILE}; add {FILE} where the command expects the "
+            f"{place}: the command has no {FILE}; add {FILE} where the command expects the "
             "path of the program to judge"
         )
     argv: list[str] = []
@@ -144,14 +144,14 @@ def _parse_command(name: str) -> VerifierSource:
             continue
         if path.name in files:
             raise InputError(
-                f"verifier {name}: two files are called {path.name}, but all are copied into one "
+                f"{place}: two files are called {path.name}, but all are copied into one "
                 "folder of the sandbox; rename one of them"
             )
-        files[path.name] = _read(path, name)
+        files[path.name] = _read(path, place)
         argv.append(f"./{path.name}")
     if argv[0].removeprefix("./") not in files and not shutil.which(argv[0], path=SYSTEM_PATH):
         raise InputError(
-            f"verifier {name}: no such file or command: {words[0]}; give the path of a file, or a "
+            f"{place}: no such file or command: {words[0]}; give the path of a file, or a "
             f"command in {SYSTEM_PATH}"
         )
     file_parts: list[str] = []
@@ -161,10 +161,8 @@ def _parse_command(name: str) -> VerifierSource:
     return VerifierSource(label, digest(*argv, *file_parts), argv=tuple(argv), files=files)
 
 
-def _read(path: Path, name: str) -> bytes:
+def _read(path: Path, place: str) -> bytes:
     try:
         return path.read_bytes()
     except OSError as error:
-        raise InputError(
-            f"verifier {name}: cannot read {path} on this machine: {error.strerror}"
-        ) from None
+        raise InputError(f"{place}: cannot read {path} on this machine: {error.strerror}") from None

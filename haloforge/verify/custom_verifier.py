@@ -17,7 +17,7 @@ import installed packages, but not other files in its folder.
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from numbers import Real
-from typing import Protocol
+from typing import NamedTuple, Protocol
 
 from haloforge.errors import HaloforgeError, InfraError
 from haloforge.sandbox.limits import BoxLimits
@@ -101,6 +101,41 @@ class BoxedRunner:
         return result
 
 
+class CommandRun(NamedTuple):
+    result: RunResult
+    output: str
+    """The standard error, followed by the standard output."""
+    file_name: str
+
+
+def run_command(
+    source: VerifierSource, code: str, problem: Problem, sandbox: BoxedRunner
+) -> CommandRun:
+    """Runs a user's command on `code`. Raises InfraError if the command cannot be started."""
+    # The code is saved under its language's usual file name, such as `main.c`. That name
+    # replaces the placeholder FILE, which is `{file}`, in the command.
+    toolchain = select(AUTO, problem.language, guess_language(code))
+    name = toolchain.source if toolchain else "answer.txt"
+    argv = [word.replace(FILE, name) for word in source.argv]
+    files = {**source.files, name: code.encode(errors="replace")}
+    settings = sandbox.settings
+    run_wall_s = problem.limits.wall_s or settings.run_wall_s
+    run_memory_mb = problem.limits.memory_mb or settings.run_memory_mb
+    result = sandbox.run(
+        argv,
+        files,
+        wall_s=settings.compile_wall_s + run_wall_s,
+        memory_mb=max(settings.compile_memory_mb, run_memory_mb),
+        processes=True,
+    )
+    output = (result.stderr + result.stdout).decode(errors="replace")
+    if result.exit_code in NOT_RUN:
+        raise InfraError(
+            f"the command could not be run: {output.strip() or argv[0]}; check {source.label}"
+        )
+    return CommandRun(result, output, name)
+
+
 class CommandVerifier:
     """A verifier that runs a command and takes the outcome from its exit status.
 
@@ -117,28 +152,7 @@ class CommandVerifier:
         self._source = source
 
     def judge(self, code: str, problem: Problem, sandbox: BoxedRunner) -> Judgement:
-        # The code is saved under its language's usual file name, such as `main.c`. That name
-        # replaces the placeholder FILE, which is `{file}`, in the command.
-        toolchain = select(AUTO, problem.language, guess_language(code))
-        name = toolchain.source if toolchain else "answer.txt"
-        argv = [word.replace(FILE, name) for word in self._source.argv]
-        files = {**self._source.files, name: code.encode(errors="replace")}
-        settings = sandbox.settings
-        run_wall_s = problem.limits.wall_s or settings.run_wall_s
-        run_memory_mb = problem.limits.memory_mb or settings.run_memory_mb
-        result = sandbox.run(
-            argv,
-            files,
-            wall_s=settings.compile_wall_s + run_wall_s,
-            memory_mb=max(settings.compile_memory_mb, run_memory_mb),
-            processes=True,
-        )
-        output = (result.stderr + result.stdout).decode(errors="replace")
-        if result.exit_code in NOT_RUN:
-            raise InfraError(
-                f"the command could not be run: {output.strip() or argv[0]}; check the verifier's "
-                "command"
-            )
+        result, output, _ = run_command(self._source, code, problem, sandbox)
         outcome, _ = failure(result) or (Outcome.PASSED, "")
         if outcome is Outcome.RUNTIME_ERROR:
             outcome = STATUSES.get(result.exit_code, outcome)

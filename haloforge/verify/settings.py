@@ -14,6 +14,7 @@ from haloforge.languages.file import LanguageFile
 from haloforge.sandbox.places import Places, places_from_settings
 from haloforge.schema import Problem, Section
 from haloforge.store.run import Identity, identity_of
+from haloforge.verify.added_rewards import AddedReward
 from haloforge.verify.custom_sources import VerifierSource, find_custom_verifier, installed
 from haloforge.verify.storage.snapshots import environment_named
 from haloforge.verify.toolchains import AUTO, select, toolchain_names
@@ -87,6 +88,10 @@ class VerifySettings(Section):
     """If no RAFT sample solves a problem in Rust, apply rustc's suggestions to those that do not
     compile, and train on the first that then passes. Outcomes, pass rates and benchmarks do not
     change."""
+    rewards: tuple[AddedReward, ...] = ()
+    """Further rewards, such as `cmd:gofmt -l {file}` or `style.py:short`, each with a score from 0
+    to 1. They rank the completions that pass. An entry may also be a mapping with `score`, `name`,
+    `weight`, `language` and `only_if_passed`."""
 
     _snapshot: str | None = PrivateAttr(None)
 
@@ -116,6 +121,14 @@ class VerifySettings(Section):
     def _briefly(self, files: tuple[LanguageFile, ...]) -> list[dict[str, Any]]:
         """Serialises the language files without the fields that have their default value."""
         return [file.model_dump(mode="json", exclude_defaults=True) for file in files]
+
+    @field_validator("rewards")
+    @classmethod
+    def _check_names(cls, rewards: tuple[AddedReward, ...]) -> tuple[AddedReward, ...]:
+        names = [reward.column for reward in rewards]
+        if twice := next((name for name in names if names.count(name) > 1), None):
+            raise InputError(f"verify.rewards: two are called '{twice}'; give each its own `name`")
+        return rewards
 
     @field_validator("verifier")
     @classmethod
@@ -190,6 +203,8 @@ class VerifySettings(Section):
         identity = identity_of(self, {*FLEET, "cache", "path", "python"})
         if self.languages:
             identity["languages"] = self._briefly(self.languages)
+        if self.rewards:
+            identity["rewards"] = [reward.identity for reward in self.rewards]
         if environment := self.environment_of():
             identity["environment"] = Path(environment).name
         return {**identity, "verifier": custom.name} if custom else identity

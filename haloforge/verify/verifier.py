@@ -27,16 +27,17 @@ from haloforge.errors import (
 )
 from haloforge.languages.rust import RUST
 from haloforge.sandbox.base import BUBBLEWRAP, UNSAFE
-from haloforge.schema import Outcome, Problem, Verdict
+from haloforge.schema import UNSCORED, Outcome, Problem, Verdict
 from haloforge.schema.sample import VerdictCause
 from haloforge.store.cache import cache_folder
+from haloforge.store.judged import FAULTLESS_OUTCOMES
 from haloforge.verify import rewards, toolchains
 from haloforge.verify.answers import program_of, traits_of
 from haloforge.verify.cache import JudgementCache, content_key, uses_chance
 from haloforge.verify.compiler_fixes import fixed_by_compiler, may_have_fix
 from haloforge.verify.converted_calls import adjusted_for
 from haloforge.verify.custom_sources import VerifierSource
-from haloforge.verify.custom_verifier import LoadedVerifier
+from haloforge.verify.custom_verifier import BoxedRunner, LoadedVerifier
 from haloforge.verify.extraction.extract import (
     MAX_COMPLETION,
     MULTIPL_E_TAG,
@@ -55,6 +56,7 @@ from haloforge.verify.patch.judge import PatchedProject
 from haloforge.verify.pinning import pinned
 from haloforge.verify.project.judge import Project
 from haloforge.verify.sandbox import Sandbox
+from haloforge.verify.scorer import Scorer
 from haloforge.verify.settings import VerifySettings
 from haloforge.verify.time_limits import ReferenceLimits
 from haloforge.verify.toolchain_check import require_working_toolchain
@@ -114,6 +116,7 @@ class Verifier:
         self.settings = settings
         custom_source = custom_source or settings.custom_source()
         self.custom = LoadedVerifier(custom_source) if custom_source else None
+        self._scorer = Scorer(settings.rewards)
         self.sandbox = Sandbox.probe(settings)
         self.cache = None
         self._stage = secrets.token_hex(8)
@@ -242,7 +245,10 @@ class Verifier:
             judgement = fault or Judgement(Outcome.NO_CODE, diagnostics=reason)
         else:
             toolchain, judgement = self._judge_with_retries(program, problem, fault, cycle)
-        verdict = self._verdict(sample, problem, toolchain, judgement)
+        scores = None
+        if self.settings.rewards and program and judgement.outcome not in _WITHOUT_SCORES:
+            scores, judgement = self._with_scores(program, problem, judgement)
+        verdict = self._verdict(sample, problem, toolchain, judgement) | {"scores": scores}
         # The raw outcome shows whether the whole completion works without extracting its code.
         if self.settings.raw:
             verdict["raw_outcome"] = self._raw_outcome(text, problem, program, judgement)
@@ -250,6 +256,27 @@ class Verifier:
         # The hash identifies duplicates. A trivial program, such as an empty `main`, does nothing.
         program_hash, trivial = traits_of(solution, problem, judgement.outcome, verifier, is_custom)
         return verdict | {"program_hash": f"{program_hash:016x}", "trivial": trivial}
+
+    def _with_scores(
+        self, program: Extracted, problem: Problem, judgement: Judgement
+    ) -> tuple[dict[str, float] | None, Judgement]:
+        """Returns the scores of `verify.rewards`, and the judgement with their findings. If scoring
+        fails, it is retried, and then the judgement is an `infra_error`."""
+        program = replace(program, code=judgement.patch or program.code)
+        place = self._workplace(_with_snapshots(problem))
+        sandbox = BoxedRunner(place.sandbox, place.settings, problem)
+        for _ in range(ATTEMPTS):
+            try:
+                scores, findings = self._scorer.score(program, problem, sandbox)
+            except (InfraError, OSError) as error:
+                failed = Judgement(Outcome.INFRA_ERROR, diagnostics=str(error))
+                continue
+            # A failed program keeps its diagnostics, which a repair shows to the model.
+            if findings and judgement.outcome in FAULTLESS_OUTCOMES:
+                diagnostics = f"{findings}\n{judgement.diagnostics}".strip()
+                judgement = replace(judgement, diagnostics=diagnostics)
+            return scores, judgement
+        return None, failed
 
     def _fixed_code(
         self, program: Extracted, problem: Problem, diagnostics: str, cycle: Cycle | None
@@ -436,6 +463,7 @@ class Verifier:
         )
 
 
+_WITHOUT_SCORES = (Outcome.NO_CODE, *UNSCORED)
 _COMPILER_OUTCOMES = (Outcome.COMPILE_ERROR, Outcome.COMPILED, Outcome.COMPILED_WITH_WARNINGS)
 _MISSING_DEPENDENCY = re.compile(
     r"No module named|No such file or directory|Cannot find module|(?:command|:) not found"

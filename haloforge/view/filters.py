@@ -14,10 +14,12 @@ import pyarrow as pa
 import pyarrow.compute as pc
 from cachetools import LRUCache, cached
 
+from haloforge.console.sanitize import decoded
 from haloforge.errors import InputError
 from haloforge.schema import Outcome
 from haloforge.store.layout import SAMPLES, VERDICTS
 from haloforge.store.reader import read_table
+from haloforge.verify.error_groups import error_group
 from haloforge.view.columns import NOT_KEPT, Array
 from haloforge.view.index import Table
 
@@ -52,6 +54,8 @@ class Filter:
     sort: str = "commits"
     text: str = ""
     """A string to search for in completions and diagnostics, ignoring case."""
+    error: str = ""
+    """The name of an error group, as a benchmark shows it."""
 
     def check(self, table: Table) -> None:
         """Raises InputError if a value is invalid or does not occur in `table`. The message lists
@@ -121,6 +125,8 @@ def find(table: Table, wanted: Filter) -> Found:
         mask &= (ranks > NOT_KEPT) if wanted.kept else (ranks == NOT_KEPT)
     if wanted.text:
         mask &= _containing(table, wanted.text, mask)
+    if wanted.error:
+        mask &= _in_error_group(table, wanted.error, mask)
     names = table.dictionary["outcome"]
     outcomes = list(names.all)  # Copy the list, because another thread may append to it.
     counts = np.bincount(columns["outcome"][mask], minlength=len(outcomes)).tolist()
@@ -151,6 +157,21 @@ def _containing(table: Table, text: str, among: Array) -> Array:
             texts = read_table(shard.path(file_kind), [column])[column].cast(pa.binary())
             matches = pc.match_substring(texts, text, ignore_case=True).fill_null(False)
             found[begin:end] |= matches.to_numpy()
+    return found
+
+
+def _in_error_group(table: Table, group: str, among: Array) -> Array:
+    """Returns a mask of the rows in the mask `among` that failed with an error of this group."""
+    found = np.zeros(len(table), bool)
+    for shard, begin, end in zip(
+        table.shards, table.shard_starts, table.shard_starts[1:], strict=False
+    ):
+        if rows := np.flatnonzero(among[begin:end]).tolist():
+            column = read_table(shard.path(VERDICTS), ["diagnostics"])["diagnostics"]
+            texts = column.cast(pa.binary()).fill_null(b"").to_pylist()
+            for row in rows:
+                outcome = table.name("outcome", begin + row)
+                found[begin + row] = error_group(outcome, decoded(texts[row])) == group
     return found
 
 

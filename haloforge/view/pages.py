@@ -34,6 +34,7 @@ from haloforge.view.rows import (
     diagnostics_of,
     read_full_samples,
     row_of_id,
+    scores_of,
     with_current_table,
 )
 from haloforge.view.side_by_side import Column, columns_of
@@ -192,6 +193,7 @@ class Pages:
             matches=matches,
             first=first + 1,
             rows=dict(zip(rows, _summaries(table, rows), strict=True)),
+            scores=dict(zip(rows, scores_of(table, rows), strict=True)),
             page=min(page, pages),
             pages=pages,
         )

@@ -17,6 +17,7 @@ import pyarrow as pa
 from haloforge.console.sanitize import decoded
 from haloforge.errors import InfraError, InputError
 from haloforge.schema import SAMPLE_SCHEMA, VERDICT_SCHEMA
+from haloforge.schema.sample import scores_in
 from haloforge.store.layout import SAMPLES, VERDICTS
 from haloforge.store.reader import SAMPLE, GoneError, read_rows, read_table
 from haloforge.view.columns import NOT_KEPT
@@ -27,7 +28,7 @@ from haloforge.view.sources import Source
 _NULLABLE = (
     *("logprob_sum", "raw_outcome", "parent", "messages", "num_turns", "end_reason", "code"),
     *("program_hash", "trivial", "custom_reward", "result_hash", "patch", "fixed_code"),
-    *("failed_test", "test_result", "cause"),
+    *("failed_test", "test_result", "cause", "scores"),
 )
 _T = TypeVar("_T")
 
@@ -109,6 +110,12 @@ def answers_of(table: Table, rows: Sequence[int]) -> list[str]:
     return _texts(table, rows, SAMPLES, "completion")
 
 
+def scores_of(table: Table, rows: Sequence[int]) -> list[dict[str, float]]:
+    """Returns each sample's scores from `verify.rewards`."""
+    values, _ = read_places([table.place(row) for row in rows], VERDICTS, ["scores"])
+    return [*map(scores_in, values)]
+
+
 def _texts(table: Table, rows: Sequence[int], what: str, name: str) -> list[str]:
     places = [table.place(row) for row in rows]
     values, faults = read_places(places, what, [name])
@@ -182,6 +189,8 @@ def _decoded_without_nulls(
             else:
                 # Calling a NumPy type without arguments gives its zero: 0, 0.0 or False.
                 value = "" if is_text else kind.to_pandas_dtype()().item()
+        if name == "scores" and value is not None:
+            value = dict(value)
         filled[name] = decoded(value) if isinstance(value, bytes) else value
     return filled
 

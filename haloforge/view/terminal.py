@@ -16,6 +16,7 @@ from rich.text import Text
 from haloforge.console.output import plain, standard_output
 from haloforge.console.sanitize import clipped, most_informative_line, visible
 from haloforge.schema import Outcome
+from haloforge.verify.error_groups import error_group
 from haloforge.view.code import excerpt, problem_and_code
 from haloforge.view.episodes import episode_turns
 from haloforge.view.explain import failed_test, why_not_trained
@@ -108,6 +109,7 @@ def _record(full_sample: FullSample, problems: Problems) -> dict[str, Any]:
         "invalid_utf8": full_sample.damaged,
         "faults": [*full_sample.faults.values()],
         "failed_test": test._asdict() if (test := failed_test(problems, full_sample)) else None,
+        "error": error_group(full_sample.verdict["outcome"], full_sample.verdict["diagnostics"]),
         "why_not_trained": why_not_trained(full_sample),
     }
 
@@ -158,7 +160,13 @@ def _detail_lines(full_sample: FullSample, problems: Problems) -> list[Text]:
     lines = [Text(f"    {line}", "dim") for line in code_lines]
     if message:
         lines.append(Text(f"    {message}"))
+    if scores := _scores(verdict):
+        lines.append(Text(visible(f"    {', '.join(scores)}")))
     return lines
+
+
+def _scores(verdict: dict[str, Any]) -> list[str]:
+    return [f"{name} {score:.3g}" for name, score in (verdict["scores"] or {}).items()]
 
 
 def _sample_name(problem: str, index: int) -> Text:
@@ -190,6 +198,7 @@ def _print_in_full(console: Console, full_sample: FullSample, problems: Problems
         full_sample.source.title,
         verdict["outcome"],
         f"reward {verdict['reward']:.3g}",
+        *_scores(verdict),
         f"{verdict['tests_passed']}/{verdict['tests_total']} tests",
         f"{sample['num_tokens']:,} tokens ({sample['end_reason'] or sample['finish_reason']})",
         kept,

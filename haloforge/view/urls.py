@@ -37,6 +37,7 @@ def filter_of(query: Query) -> Filter:
         kept=None if not kept else kept == "yes",
         sort=query.get("sort") or "commits",
         text=query.get("text") or "",
+        error=query.get("error") or "",
     )
 
 
@@ -111,6 +112,7 @@ def _fields(wanted: Filter) -> dict[str, object]:
         "kept": _KEPT_IN_URL[wanted.kept],
         "sort": "" if wanted.sort == "commits" else wanted.sort,
         "text": wanted.text,
+        "error": wanted.error,
     }
     return {name: value for name, value in fields.items() if value}
 

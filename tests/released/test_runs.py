@@ -6,7 +6,7 @@ import shutil
 import pytest
 from multidict import MultiDict
 
-from haloforge.benchmark.compare import compare, read_results
+from haloforge.benchmark.compare import compare
 from haloforge.benchmark.results import read_result
 from haloforge.config import load_settings
 from haloforge.model.policy import resolve_policy
@@ -55,7 +55,9 @@ def test_the_first_release_is_shown(first, capsys):
     write_page(first / "raft")
     assert "cycle 1" in (first / "raft" / REPORT).read_text()
     again = shutil.copytree(first / "benchmark", first / "again")
-    assert not compare(read_results([first / "benchmark", again])).warnings
+    assert not compare(
+        {"first": read_result(first / "benchmark"), "again": read_result(again)}
+    ).warnings
 
 
 def test_samples_are_those_that_the_release_printed(run, capsys):

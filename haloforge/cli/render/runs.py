@@ -37,7 +37,9 @@ def cycles_table(records: Sequence[Mapping[str, Any]]) -> str:
     fractions of the scored samples. The `passed` column shows `-` if no problem has tests.
     """
     measure = next((r["held_out"]["measure"] for r in records if r["held_out"]), None)
-    head = ["cycle", "samples", "compile", "trivial", "passed", "reward", "kept", "loss"]
+    head = ["cycle", "samples", "compile", "trivial", "passed", "reward"]
+    scores = [*dict.fromkeys(name for r in records for name in r["selection"].get("scores", ()))]
+    head += [*scores, "kept", "loss"]
     head += [f"{measure} held out"] if measure else []
     tested = any(_has_tests(record["selection"]) for record in records)
     stride = math.ceil(len(records) / _MAX_CYCLES)
@@ -46,7 +48,9 @@ def cycles_table(records: Sequence[Mapping[str, Any]]) -> str:
     # the objective trains on. The column must show the same kind of reward for every cycle.
     is_recorded = all("training_reward" in record["selection"] for record in records)
     reward_key = "training_reward" if is_recorded else "mean_reward"
-    rows = [_cycle_row(record, tested, measure is not None, reward_key) for record in listed]
+    rows = [
+        _cycle_row(record, tested, measure is not None, reward_key, scores) for record in listed
+    ]
     lines = columns([[*head, "seconds"], *rows])
     if len(listed) < len(records):
         lines.append(f"{len(listed)} of {len(records):,} cycles are shown; {STATISTICS} has all")
@@ -62,7 +66,7 @@ def _has_tests(selection: Mapping[str, Any]) -> bool:
 
 
 def _cycle_row(
-    record: Mapping[str, Any], tested: bool, has_held_out: bool, reward_key: str
+    record: Mapping[str, Any], tested: bool, has_held_out: bool, reward_key: str, scores: list[str]
 ) -> list[str]:
     selection = record["selection"]
     training = record["training"]
@@ -70,6 +74,7 @@ def _cycle_row(
     judged = num_scored(outcomes)
     compiled = judged - sum(outcomes.get(each, 0) for each in _NOT_COMPILED)
     reward = selection.get(reward_key)
+    means = selection.get("scores", {})
     # This is the fraction of programs that compile but cannot solve anything, like `int main(){}`.
     trivial = selection.get("health", {}).get("trivial")
     row = [
@@ -79,6 +84,7 @@ def _cycle_row(
         _NO_VALUE if trivial is None or not judged else f"{trivial:.1%}",
         _percentage(outcomes.get(Outcome.PASSED, 0), judged) if tested else _NO_VALUE,
         _NO_VALUE if reward is None or not judged else f"{reward:.3f}",
+        *(f"{means[name]:.3f}" if name in means else _NO_VALUE for name in scores),
         f"{selection['kept']:,}" if "kept" in selection else _NO_VALUE,
         _losses(training),
     ]
@@ -92,9 +98,11 @@ def _cycle_row(
 
 
 def _remarks(record: Mapping[str, Any]) -> Iterator[str]:
-    """Yields lines about a cycle's infrastructure errors, faulty tests and falling pass rate."""
+    """Yields lines about a cycle's changes, failures, faulty tests and falling pass rate."""
     failures = record["failures"]
     selection = record["selection"]
+    if changes := record.get("changes"):
+        yield f"cycle {record['cycle']}: changed {'; '.join(changes)}"
     counts = {
         "samples lost (infra_error)": failures["infra_errors"],
         "restarts of engines": failures["engine_restarts"],

@@ -14,16 +14,20 @@ from rich.text import Text
 
 from haloforge.benchmark.compare import Comparison, protocol_of, with_short_names
 from haloforge.benchmark.coverage import Coverage
+from haloforge.benchmark.findings import warnings_of
 from haloforge.benchmark.passk import Estimate
 from haloforge.benchmark.results import Result, faults_of, trained_on_in
 from haloforge.benchmark.summary import (
     Estimates,
     control_sentence,
+    falls,
     paired_differences,
     paired_name,
+    pairs,
     signed,
     worse_sentence,
 )
+from haloforge.cli.render.failures import Rows, error_table, parts_table
 from haloforge.console.names import abbreviated_list, at_fault, plural, seen_in_training
 from haloforge.console.output import standard_output
 from haloforge.console.sanitize import one_line, visible
@@ -33,11 +37,9 @@ if TYPE_CHECKING:  # These modules import Ray, which takes seconds.
     from haloforge.stages.references import ReferenceResult
     from haloforge.stages.rescore import Scores
 
-Rows = list[list[str]]
-"""A table as a list of rows, with the header row first."""
 _MAX_BREAKDOWN_ROWS = 12
 _UNLIMITED_WIDTH = 100_000  # A console width, in characters, at which no table wraps.
-_NUMERIC_CELL = re.compile(r"[\d.,]+%?|-")  # Examples are `1,024`, `12.5%` and `-`.
+_NUMERIC_CELL = re.compile(r"[+-]?[\d.,]+%?|-")  # Examples are `1,024`, `12.5%` and `-`.
 _HEADER_RULE_ONLY = Box("    \n    \n -- \n" + "    \n" * 5, ascii=True)
 """A table style whose only border is a line below the header. Rich draws a `Box` from eight lines
 of four characters, of which the third line is that border."""
@@ -55,6 +57,11 @@ def results_table(results: Mapping[str, Result]) -> str:
     lines += _repairs_table(results)
     if len(results) == 1:
         lines += breakdowns_table(first)
+    names = [*results]
+    tables = [parts_table(names[-1], names[0], results) if names[1:] else [], error_table(results)]
+    for table in filter(None, tables):
+        lines += ["", *columns(table)]
+    lines += falls(results, pairs(results))
     return "\n".join([*lines, "", *_summary_lines(results)])
 
 
@@ -72,24 +79,25 @@ def comparison_table(comparison: Comparison, whole: bool = False) -> str:
             for label, problems in (("wins", pair.wins), ("losses", pair.losses)):
                 if problems:
                     lines.append(f"{name} {label}: {abbreviated_list(problems)}")
-    lines += [f"warning: {line}" for line in comparison.warnings]
+    lines += [f"warning: {line}" for line in warnings_of(comparison)]
     return visible("\n".join([*lines, "", *_summary_lines(comparison.results)]))
 
 
 def comparison_rows(comparison: Comparison) -> list[Rows]:
-    """Returns the tables of metrics, differences in percentage points, and wins and losses."""
+    """Returns the tables of metrics, differences in percentage points, languages and sources,
+    errors, and wins and losses."""
     results = comparison.results
-    pairs = comparison.pairs
     first = next(iter(results))
     tables = _metric_tables(
         {name: result.measures for name, result in results.items()},
-        {paired_name(name, first): pair.differences for name, pair in pairs.items()},
+        {paired_name(name, first): pair.differences for name, pair in comparison.pairs.items()},
     )
     wins_table = [["by problem", "problems", "wins", "losses", "ties"]]
-    for name, pair in pairs.items():
+    for name, pair in comparison.pairs.items():
         counts = (pair.problems, len(pair.wins), len(pair.losses), pair.ties)
         wins_table.append([f"{name} - {first}", *map(str, counts)])
-    return [*tables, wins_table]
+    tables += [parts_table(name, first, results) for name in comparison.pairs]
+    return [*filter(None, [*tables, error_table(results), wins_table])]
 
 
 def _repairs_table(results: Mapping[str, Result]) -> list[str]:
@@ -113,7 +121,7 @@ def _repairs_table(results: Mapping[str, Result]) -> list[str]:
 
 
 def breakdowns_table(result: Result) -> list[str]:
-    """Returns the lines of tables that break the metrics down by difficulty, tag or language.
+    """Returns the lines of tables with the metrics by difficulty, tag, language or source.
 
     Each table lists its largest groups first. A breakdown with only one group is left out.
     """

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any
 
 from haloforge.benchmark.compare import compare
 from haloforge.benchmark.coverage import Coverage
+from haloforge.benchmark.findings import comparison_tree
 from haloforge.benchmark.results import Result
-from haloforge.cli.render.comparison import comparison_tree
 from haloforge.model.adapter import read_info
 from haloforge.model.policy import Policy
 from haloforge.schema import UNSCORED

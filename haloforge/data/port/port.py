@@ -6,24 +6,32 @@ These become tests for any language. Progress is saved, so an interrupted run re
 
 import json
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
 
 from haloforge import __version__
 from haloforge.config import Settings
 from haloforge.console.progress import Report
+from haloforge.data.catalogue import entries
+from haloforge.data.plan import plan
 from haloforge.data.port.ported_tests import PortedTests, port_tests
 from haloforge.data.port.problems import PromptKind, ported_problem
 from haloforge.data.port.recording import NotPortableError
+from haloforge.data.prepare import prepare
 from haloforge.data.sidecar import Sidecar, lineage, outputs_with_sidecars, write_sidecar
+from haloforge.data.sources import Source, find_source
 from haloforge.errors import InputError
 from haloforge.files.jsonl import write_jsonl
+from haloforge.files.specs import YAML_FILE_ENDINGS
 from haloforge.languages.calls import harness_for
+from haloforge.runtime.reading import reading_report
 from haloforge.schema import Problem, digest
 from haloforge.tasks.benchmark_problems import read_source
+from haloforge.tasks.problems import BUILT_IN_SETS
 from haloforge.tasks.suites import suite_of
 from haloforge.verify.settings import FLEET
 from haloforge.verify.toolchains import language_of
@@ -62,20 +70,32 @@ def port(
     prompt: PromptKind,
     settings: Settings,
     fresh: bool = False,
+    copy: str | None = None,
+    fields: Mapping[str, str] | None = None,
+    allow_test_data: bool = False,
 ) -> Ported:
     """Ports the problems of `source`, a file or a public benchmark, to each of the `languages`, and
     writes them to `output`. `prompt` says whether the new prompts show the Python code ("source")
-    or describe the task ("statement"). Raises InputError if no problem can be ported."""
+    or describe the task ("statement"). The last three are as for `find_source`. Raises
+    InputError if no problem can be ported."""
     languages = [*dict.fromkeys(map(_checked_language, languages))]
     if output.resolve() == Path(source).resolve():
         raise InputError(
             f"{output}: this file is the input and would be replaced; use another --output"
         )
     outputs = outputs_with_sidecars([output], source, _RULE, fresh)
-    problems = read_source(source, settings.model_copy(update={"language": None}))
-    origin = _origin(source)
+    reading = settings.model_copy(update={"language": None})
+    origin: dict[str, Any]
+    if copy or fields or _is_data_set(source):
+        found = find_source(source, copy, fields, allow_test_data)
+        problems = _prepared(found, reading)
+        origin = {"origin": source, "revision": found.revision, "licence": found.licence}
+        origin["parents"] = [*found.parents]
+    else:
+        problems, origin = read_source(source, reading), _origin(source)
     # Ports of a benchmark or of held-out rows are marked, so that nobody trains on them by mistake.
-    is_test_data = bool(suite_of(source)) or any(map(_has_test_data, origin["parents"]))
+    has_test_parent = any(map(_has_test_data, origin["parents"]))
+    is_test_data = allow_test_data or bool(suite_of(source)) or has_test_parent
 
     progress_file = output.with_name(f".{output.name}.progress")
     if fresh:
@@ -111,6 +131,22 @@ def _checked_language(name: str) -> str:
         return harness_for(language_of(name) or name).language.fence
     except ValueError as error:
         raise InputError(f"--to: {error}") from None
+
+
+def _is_data_set(source: str) -> bool:
+    """Returns whether `source` is a folder, a YAML entry or a name in the catalogue."""
+    path = Path(source)
+    if path.exists():
+        return path.is_dir() or path.suffix in YAML_FILE_ENDINGS
+    return source in entries() and source not in BUILT_IN_SETS
+
+
+def _prepared(source: Source, settings: Settings) -> list[Problem]:
+    """Returns the problems that `data prepare` would train on."""
+    with TemporaryDirectory() as folder, reading_report(settings, source.files) as report:
+        file = Path(folder, "problems.jsonl")
+        prepare(plan(source, file, "problems", keep_all=True), report)
+        return read_source(str(file), settings)
 
 
 def _origin(source: str) -> dict[str, Any]:

@@ -93,6 +93,11 @@ func haloforgeFit(value reflect.Value, to reflect.Type) reflect.Value {
     return fitted
 }
 
+func haloforgeChecked(result any, failure ...error) reflect.Value {
+    if len(failure) > 0 && failure[0] != nil { panic(failure[0]) }
+    return reflect.ValueOf(result)
+}
+
 var haloforgeHasCharacters bool
 
 func haloforgeCall(function any, expected string, arguments ...any) reflect.Value {
@@ -224,7 +229,7 @@ class GoHarness(Harness):
             function = f"new({receiver[1]}).{function}"
         elif head and head.generics:  # Only a call lets the compiler infer the type arguments.
             call = super().call(solution, variables)
-            return f"reflect.ValueOf({call})"
+            return f"haloforgeChecked({call})"
         result = solution.signature.result
         types = {*result.walk()}
         # A `byte` or a `rune` is a character if the result has strings, and no integers.

@@ -256,11 +256,13 @@ class PartialSampler(CycleSampler):
         queue = self._empty_queue(cycle)
         self._queue = queue
         self._stream = None
-        previous_record = self._folder.groups_of(cycle - 1)
-        queue.num_begun = previous_record.num_begun
-        queue.groups = {
-            number: QueuedGroup(queue.deadline(cycle - 1)) for number in previous_record.waiting
-        }
+        if cycle == self.run.first_cycle:  # No group of other settings is taken over.
+            queue.num_begun = (cycle - 1) * self._groups_per_cycle
+        else:
+            previous = self._folder.groups_of(cycle - 1)
+            queue.num_begun = previous.num_begun
+            deadline = queue.deadline(cycle - 1)
+            queue.groups = {number: QueuedGroup(deadline) for number in previous.waiting}
         for manifest in self._folder.archive_corrupt():
             self._session.report.say(
                 f"raft: {manifest} or one of its shards is damaged; they are regenerated"

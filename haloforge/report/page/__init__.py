@@ -93,8 +93,7 @@ def is_run(folder: Path) -> bool:
     return kind_of(folder) != "nothing"
 
 
-def render(run: Run, warnings: list[Caution]) -> str:
-    """Returns the report as HTML."""
+def template(name: str) -> jinja2.Template:
     environment = jinja2.Environment(
         autoescape=True,
         trim_blocks=True,
@@ -102,7 +101,12 @@ def render(run: Run, warnings: list[Caution]) -> str:
         loader=jinja2.PackageLoader("haloforge.report", "page"),
         undefined=jinja2.StrictUndefined,
     )
-    return environment.get_template("page.html.j2").render(
+    return environment.get_template(name)
+
+
+def render(run: Run, warnings: list[Caution]) -> str:
+    """Returns the report as HTML."""
+    return template("page.html.j2").render(
         run=run,
         warnings=warnings,
         plots={draw.__name__: draw(run) for draw in _PLOTS},

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from typing import Any
 
+from haloforge.benchmark.error_changes import error_counts
 from haloforge.benchmark.passk import Estimate
 from haloforge.benchmark.results import Result
 from haloforge.benchmark.summary import control_sentence, paired_differences, signed
@@ -55,6 +56,7 @@ def what_was_run(run: Run) -> list[tuple[str, str]]:
         ("model", _model(run)),
         *_data(run),
         ("sampling", _sampling(run)),
+        *((f"changed from cycle {each.cycle} on", "; ".join(each.lines)) for each in run.changes),
         ("sandbox tier", _most_common(run, "tiers")),
         ("toolchains", _most_common(run, "toolchains")),
         ("hardware", _hardware(run.hardware)),
@@ -180,21 +182,20 @@ def _flat_settings(tree: Mapping[str, Any]) -> dict[str, str]:
 def before_and_after(run: Run) -> list[Table]:
     """Returns a table of each model's metrics. If the models were measured on common problems, a
     second table shows the differences between each pair of models."""
-    return _comparison_tables(run.results)
+    return comparison_tables(run.results)
 
 
 def extra_benchmarks(run: Run) -> dict[str, list[Table]]:
     """Returns the tables of metrics and differences for each additional file of problems on which a
     pipeline's models were measured."""
     return {
-        visible(source): _comparison_tables(results)
-        for source, results in run.extra_results.items()
+        visible(source): comparison_tables(results) for source, results in run.extra_results.items()
     }
 
 
-def _comparison_tables(results: Mapping[str, Result]) -> list[Table]:
-    """Returns a table of the metrics in `results`, which are keyed by model, and if possible a
-    table of the differences between the models."""
+def comparison_tables(results: Mapping[str, Result]) -> list[Table]:
+    """Returns a table of the metrics in `results`, which are keyed by model, and if possible
+    tables of the differences between the models and of their errors."""
     if not results:
         return []
     named = {name or "model": result for name, result in results.items()}
@@ -209,6 +210,11 @@ def _comparison_tables(results: Mapping[str, Result]) -> list[Table]:
             caption = "Differences, paired by problem, in percentage points. Bold with * "
             caption += "means statistically significant: the interval excludes 0."
             tables.append(by_column(caption, columns, marked=True))
+    if errors := error_counts(named)[:_MAX_FAILURE_ROWS]:
+        rows = [[visible(e.group), e.example, *map(str, e.samples.values())] for e in errors]
+        order = "that changed most" if len(named) > 1 else "with the most samples"
+        head = ["error group", "example", *named]
+        tables.append(Table(f"Failed samples in the error groups {order}", head, rows, words=2))
     return tables
 
 

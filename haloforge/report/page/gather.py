@@ -18,6 +18,7 @@ from haloforge.benchmark.results import RESULTS, Result, on_common_problems
 from haloforge.console.sanitize import clipped, visible
 from haloforge.console.secrets import redacted
 from haloforge.errors import InputError
+from haloforge.raft.changes import stored_changes
 from haloforge.report.page.activity import read_activity
 from haloforge.report.page.columns import count
 from haloforge.report.page.files import Files, mapping, number
@@ -67,6 +68,7 @@ def gather(folder: Path) -> Run:
         benchmarks=benchmarks,
         start=start,
         cycles=cycles,
+        changes=stored_changes(raft) if raft else [],
         trainings=[training for training in trainings if training.steps or training.done],
         seconds=_seconds(files, folder) if kind == "pipeline" else {},
         settings=settings,

@@ -232,6 +232,7 @@ def health(run: Run) -> Plot | None:
         values = {n: getattr(each, name) for n, each in cycles.items()}
         points = {n: 100 * value for n, value in values.items() if value is not None}
         axes.plot(list(points), list(points.values()), label=label, **look.of_line)
+    svg.mark_changes(axes, (change.cycle for change in run.changes))
     svg.whole_numbers(axes, list(cycles))
     svg.styled(axes, x="RAFT cycle", y="%", top=104)  # Markers at 100% must not be cut off.
     svg.legend(chart, axes, columns=1)

@@ -103,6 +103,7 @@ def held_out(run: Run) -> Plot | None:
             if measure in result.measures
         }
         svg.errors(axes, list(points), list(points.values()), label=measure, **look.of_line)
+    svg.mark_changes(axes, (change.cycle for change in run.changes))
     svg.whole_numbers(axes, list(results))
     names = ["start" if cycle == 0 else str(cycle) for cycle in results]
     if 0 in results and len(results) <= _MAX_NAMED_TICKS:

@@ -11,7 +11,7 @@ from haloforge.console.sanitize import visible
 from haloforge.errors import InfraError
 from haloforge.report.page import svg
 from haloforge.report.page.columns import Counts
-from haloforge.report.page.files import mapping
+from haloforge.report.page.files import mapping, number
 from haloforge.report.page.run import Run
 from haloforge.report.page.steps import thinned
 from haloforge.report.page.svg import Plot, short_names
@@ -191,6 +191,11 @@ def rewards(run: Run) -> Plot | None:
         "mean": [figure(mean, _MEAN_DECIMALS) for mean in means],
         **{level: map(percent, each) for level, each in shares.items()},
     }
+    scores = {f"cycle {c.number}": mapping(c.selection.get("scores")) for c in run.cycles}
+    for name in sorted(set().union(*scores.values())):
+        values = [number(scores.get(stage, {}).get(name)) for stage in counted]
+        columns[f"{visible(name)} score"] = [figure(value, _MEAN_DECIMALS) for value in values]
+        finding += f" Mean {visible(name)} score: {first_to_last(values, figure, _MEAN_DECIMALS)}."
     table = svg.by_column("Fraction of verified samples at each reward", columns)
     return svg.render_plot(chart, "rewards", "Rewards", finding, table)
 

@@ -7,6 +7,7 @@ from typing import Any, Literal
 
 from haloforge.benchmark.passk import Estimate
 from haloforge.benchmark.results import Result
+from haloforge.raft.changes import Change
 from haloforge.raft.health import Health
 from haloforge.report.page.activity import Interval
 from haloforge.report.page.columns import Counts
@@ -129,6 +130,7 @@ class Run:
     start: Result | None = None
     """The score of the starting policy on held-out problems."""
     cycles: Sequence[Cycle] = ()
+    changes: Sequence[Change] = ()
     trainings: Sequence[Training] = ()
     seconds: Mapping[str, float] = field(default_factory=dict)
     """The wall time of each stage of a pipeline."""

@@ -8,6 +8,7 @@ from typing import Any, NamedTuple, TypeVar
 import numpy as np
 from matplotlib.axes import Axes
 
+from haloforge.console.sanitize import visible
 from haloforge.report.page import svg
 from haloforge.report.page.files import mapping, number
 from haloforge.report.page.run import Cycle, Run
@@ -21,7 +22,7 @@ _GRID_COLUMNS = 3
 _GRID_ROW_INCHES = 2.5
 
 
-class _Curve(NamedTuple):
+class Curve(NamedTuple):
     keys: tuple[str, ...]
     """The nested keys under which a cycle's record has the value."""
     number_format: str
@@ -30,19 +31,19 @@ class _Curve(NamedTuple):
 # The graded reward is the verifier's, and the training reward is the one that the objective uses.
 # A token's age is the number of cycles between its sampling and the training on it.
 _CURVES = {
-    "training reward": _Curve(("selection", "training_reward"), ".3f"),
-    "graded reward": _Curve(("selection", "mean_reward"), ".3f"),
-    "pass rate": _Curve(("selection", "pass_rate"), ".1%"),
-    "entropy, nats per token": _Curve(("selection", "health", "nats_per_token"), ".3f"),
-    "tokens per completion": _Curve(("selection", "health", "mean_tokens"), ".0f"),
-    "truncated fraction": _Curve(("selection", "health", "truncated"), ".1%"),
-    "KL divergence": _Curve(("training", "kl"), ".2g"),
-    "clipped fraction": _Curve(("training", "clipped_fraction"), ".1%"),
-    "gradient norm": _Curve(("training", "grad_norm"), ".3g"),
-    "age of tokens, cycles": _Curve(("rollouts", "mean_age"), ".2f"),
-    "requests per engine": _Curve(("rollouts", "requests_per_engine"), ".0f"),
-    "engines waiting for verdicts": _Curve(("rollouts", "waited_for_verdicts"), ".0%"),
-    "prefix cache hit rate": _Curve(("rollouts", "cache_hit_rate"), ".0%"),
+    "training reward": Curve(("selection", "training_reward"), ".3f"),
+    "graded reward": Curve(("selection", "mean_reward"), ".3f"),
+    "pass rate": Curve(("selection", "pass_rate"), ".1%"),
+    "entropy, nats per token": Curve(("selection", "health", "nats_per_token"), ".3f"),
+    "tokens per completion": Curve(("selection", "health", "mean_tokens"), ".0f"),
+    "truncated fraction": Curve(("selection", "health", "truncated"), ".1%"),
+    "KL divergence": Curve(("training", "kl"), ".2g"),
+    "clipped fraction": Curve(("training", "clipped_fraction"), ".1%"),
+    "gradient norm": Curve(("training", "grad_norm"), ".3g"),
+    "age of tokens, cycles": Curve(("rollouts", "mean_age"), ".2f"),
+    "requests per engine": Curve(("rollouts", "requests_per_engine"), ".0f"),
+    "engines waiting for verdicts": Curve(("rollouts", "waited_for_verdicts"), ".0%"),
+    "prefix cache hit rate": Curve(("rollouts", "cache_hit_rate"), ".0%"),
 }
 
 
@@ -67,7 +68,7 @@ def steps(run: Run) -> Plot | None:
     window = math.ceil(len(cycles) / _MAX_TABLE_ROWS)
     blocks = [cycles[first : first + window] for first in range(0, len(cycles), window)]
     columns = {"cycles": [_span(block) for block in blocks]}
-    curves = {title: curve for title, curve in _CURVES.items() if _points(cycles, curve.keys)}
+    curves = curves_of(cycles)
     grid_rows = max(1, math.ceil(len(curves) / _GRID_COLUMNS))
     chart, grid = svg.canvas(
         svg.WIDE, _GRID_ROW_INCHES * grid_rows, rows=grid_rows, columns=_GRID_COLUMNS
@@ -78,9 +79,10 @@ def steps(run: Run) -> Plot | None:
         is_at_bottom = index + _GRID_COLUMNS >= len(curves)
         x_label = "cycle" if is_at_bottom else ""
         _draw_curve(grid[index], cycles, curve, window, x_label, y_label=title)
+        svg.mark_changes(grid[index], (change.cycle for change in run.changes))
         columns[title] = [_formatted_mean(block, curve) for block in blocks]
-    if window > 1:
-        svg.legend(chart, grid[0], columns=2)
+    if window > 1 or run.changes:
+        svg.legend(chart, grid[0], columns=3)
     first = {name: column[0] for name, column in columns.items()}
     last = {name: column[-1] for name, column in columns.items()}
     changes = "; ".join(f"{title} {first[title]} to {last[title]}" for title in curves)
@@ -89,11 +91,20 @@ def steps(run: Run) -> Plot | None:
     return svg.render_plot(chart, "steps", "On-policy steps", finding, table, wide=True)
 
 
+def curves_of(cycles: Sequence[Cycle]) -> dict[str, Curve]:
+    """Returns the curves for which the cycles have values, by title."""
+    names = sorted({name for cycle in cycles for name in mapping(cycle.selection.get("scores"))})
+    scores = {f"{visible(n)} score": Curve(("selection", "scores", n), ".3f") for n in names}
+    return {
+        title: curve for title, curve in (_CURVES | scores).items() if points_of(cycles, curve.keys)
+    }
+
+
 def _draw_curve(
-    axes: Axes, cycles: Sequence[Cycle], curve: _Curve, window: int, x_label: str, y_label: str
+    axes: Axes, cycles: Sequence[Cycle], curve: Curve, window: int, x_label: str, y_label: str
 ) -> None:
     """Draws a curve's value in each cycle, and its moving average over `window` cycles."""
-    points = _points(cycles, curve.keys)
+    points = points_of(cycles, curve.keys)
     cycle_numbers = [*points]
     values = [*points.values()]
     means = [fmean(values[max(0, end - window) : end]) for end in range(1, len(values) + 1)]
@@ -105,9 +116,9 @@ def _draw_curve(
     svg.styled(axes, x=x_label, y=y_label, top=top)
 
 
-def _formatted_mean(block: Sequence[Cycle], curve: _Curve) -> str:
+def _formatted_mean(block: Sequence[Cycle], curve: Curve) -> str:
     """Returns the table's cell for a curve's mean over a block of cycles."""
-    values = [*_points(block, curve.keys).values()]
+    values = [*points_of(block, curve.keys).values()]
     return format(fmean(values), curve.number_format) if values else NONE
 
 
@@ -118,7 +129,7 @@ def _span(cycles: Sequence[Cycle]) -> str:
     return str(first) if first == last else f"{first}-{last}"
 
 
-def _points(cycles: Sequence[Cycle], keys: Sequence[str]) -> dict[int, float]:
+def points_of(cycles: Sequence[Cycle], keys: Sequence[str]) -> dict[int, float]:
     """Returns the value under the nested `keys` in each cycle's record, by cycle number.
     Cycles without that value are skipped."""
     points = {}

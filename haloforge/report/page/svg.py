@@ -314,3 +314,10 @@ def styled(axes: Axes, **labels: Any) -> None:
     axes.set_xlabel(labels.get("x", ""))
     axes.set_ylabel(labels.get("y", ""))
     axes.set_ylim(labels.get("bottom", 0), labels.get("top"))
+
+
+def mark_changes(axes: Axes, cycles: Iterable[int]) -> None:
+    """Draws a line before each of the cycles from which a run's settings changed."""
+    for number, cycle in enumerate(cycles):
+        label = None if number else "settings changed"
+        axes.axvline(cycle - 0.5, color=MUTED, lw=1, ls="--", label=label)

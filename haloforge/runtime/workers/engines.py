@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Sequence
 from math import inf
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from haloforge.errors import InfraError, InputError, ResourceError
 from haloforge.model.bases import Base, same_architecture
@@ -12,7 +12,7 @@ from haloforge.observe.observer import Observer
 from haloforge.rollout.engine import EngineMemoryError, EngineSpec
 from haloforge.rollout.policy_swap import Swap, SwapChooser, layers_outside
 from haloforge.rollout.pool import EnginePool
-from haloforge.rollout.settings import RolloutSettings
+from haloforge.rollout.settings import EpisodeConfig, RolloutSettings, Sampling
 from haloforge.runtime.each_node import alive_nodes
 from haloforge.runtime.placement_line import fallback_lines, placement_line
 from haloforge.runtime.workers.room import Room
@@ -51,6 +51,15 @@ class Engines:
         self._pool: EnginePool | None = None
         self._swaps = SwapChooser()
         self._expected_rank = 0
+        self._started_with: dict[str, Any] = {}
+
+    @property
+    def have_run(self) -> bool:
+        return bool(self.start_seconds) or self._pool is not None
+
+    def begin_command(self) -> None:
+        self.start_seconds = []
+        self._expected_rank = 0
 
     def expect(self, policies: Sequence[Policy]) -> None:
         """Makes engines start with room for the adapters of all these policies."""
@@ -60,6 +69,9 @@ class Engines:
         """Returns the engines, ready to sample from `policy`. They are started if none are running,
         and restarted if the running engines cannot load `policy`."""
         self._room.follow_nodes()
+        if self._pool is not None and self._started_with != self._engine_settings():
+            self._report.say("engines: restarting, because their settings have changed")
+            self.release()
         if self._pool is not None and not self._covers(self._pool.spec, policy):
             self._report.say(
                 f"engines: restarting, because the running engines cannot load {policy.name}"
@@ -67,6 +79,7 @@ class Engines:
             self.release()
         if self._pool is None:
             self._pool = self._start(policy)
+            self._started_with = self._engine_settings()
         elif policy.adapter is not None:
             # Merging an adapter may need memory that the base model alone did not need.
             self._room.check_memory(policy, ["engines"], self.num_alive)
@@ -148,6 +161,12 @@ class Engines:
             )
             self._trainers.stop_persisting()
             return pool.set_policy(policy)
+
+    def _engine_settings(self) -> dict[str, Any]:
+        """Returns the settings that engines get at their start, and not with each request."""
+        settings = self._room.settings
+        per_request = {*Sampling.model_fields, *EpisodeConfig.model_fields} - {"max_model_len"}
+        return settings.rollout.model_dump(exclude=per_request) | settings.chat_template_kwargs
 
     def _covers(self, running: EngineSpec, policy: Policy) -> bool:
         """Returns whether engines that were started as `running` can load `policy`.

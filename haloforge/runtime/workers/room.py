@@ -18,14 +18,21 @@ class Room:
     `trains` is false, it has no room for trainers."""
 
     def __init__(
-        self, settings: Settings, report: Report, trains: bool, release_workers: Callable[[], None]
+        self,
+        settings: Settings,
+        report: Report,
+        trains: bool,
+        release_workers: Callable[[], None],
+        kind_of_nodes: type[Nodes] = Nodes,
     ) -> None:
         self.settings = settings
         self.report = report
         self.trains = trains
-        self.nodes = Nodes(settings, report, trains)
+        self.nodes = kind_of_nodes(settings, report, trains)
         self._release_workers = release_workers
         self._placement: Placement | None = None
+        self._planned: Placement | None = None
+        """The placement before it was adjusted to the memory or to other nodes."""
         self._memory_checked: set[tuple[str, bool, Part]] = set()
         """The memory checks that have passed. Each entry has a base model's digest, whether the
         policy had no adapter, and whether engines or trainers were checked."""
@@ -35,11 +42,18 @@ class Room:
         self.nodes.use_settings(settings)
         self._memory_checked.clear()
 
+    def replan(self, settings: Settings) -> None:
+        """Takes the settings of another command, and releases all workers if these must move."""
+        self.use_settings(settings)
+        if self._planned is not None and self.nodes.placement() != self._planned:
+            self._release_workers()
+            self._placement = self._planned = None
+
     @property
     def placement(self) -> Placement:
         """Raises ResourceError if Ray has too few CPUs or GPUs."""
         if self._placement is None:
-            self._placement = self.nodes.placement()
+            self._placement = self._planned = self.nodes.placement()
         return self._placement
 
     def share_gpus(self, trainer_share: float) -> None:

@@ -162,12 +162,16 @@ def _public_count_field(tests: Any, function: str | None = None) -> dict[str, in
     return {"num_public_tests": count} if count else {}
 
 
+class SignatureError(ValueError):
+    """The fault is in the field `signature`, and not in the tests that are read with it."""
+
+
 def _typed_calls(tests: Any, text: str) -> dict[str, Any]:
     """Returns the fields of judge `calls` for the function whose signature is `text`."""
     try:
         signature = parse_signature(text)
     except ValueError as error:
-        raise ValueError(f"the row's 'signature' is invalid: {error}") from None
+        raise SignatureError(str(error)) from None
     tests = unpack(tests)
     num_parameters = len(signature.parameters)
     cases = _with_lists_parsed(

@@ -13,7 +13,14 @@ from haloforge.errors import InputError
 from haloforge.files.rows import Row
 from haloforge.tasks import conversations
 from haloforge.tasks.attachments import typed_signature
-from haloforge.tasks.forms.cases import Tests, cases_in, judge_fields, stdio_tests, unpack
+from haloforge.tasks.forms.cases import (
+    SignatureError,
+    Tests,
+    cases_in,
+    judge_fields,
+    stdio_tests,
+    unpack,
+)
 
 _T = TypeVar("_T")
 
@@ -95,4 +102,5 @@ def _read(row: Row, name: str, read: Callable[[Any], _T]) -> _T:
     try:
         return read(row.get(name))
     except ValueError as error:
-        raise InputError(f"field '{name}': {error}", place=row.place) from None
+        field = "signature" if isinstance(error, SignatureError) else name
+        raise InputError(f"field '{field}': {error}", place=row.place) from None

@@ -156,7 +156,8 @@ def problem_fields(row: Row) -> Row:
             place=row.place,
         )
     # An unknown column is an error if it resembles a field's name, or seems to hold the only tests.
-    refuse_misspelt(unknown, Problem.model_fields.keys() - AMBIGUOUS_COLUMNS, row.place)
+    values = {name: row[name] for name in unknown}
+    refuse_misspelt(values, Problem.model_fields.keys() - AMBIGUOUS_COLUMNS, row.place)
     if has_tests:
         return Row(fields, row.place)
     if column := next((name for name in unknown if may_hold_tests(name) and row[name]), None):

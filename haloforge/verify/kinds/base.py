@@ -29,7 +29,7 @@ JUDGED_BY = {
 """The fields of a problem that affect a judgement."""
 # The settings that are left out of cache keys. They do not affect a judgement, or the key covers
 # them in another way. FLEET has the settings for the number and placement of actors.
-_SETTINGS_NOT_IN_KEY = {*FLEET, "cache", "raw", "verifier", "environment"}
+_SETTINGS_NOT_IN_KEY = {*FLEET, "cache", "raw", "verifier", "environment", "rewards"}
 
 Run = Callable[[str], Judgement]
 """A function that judges code as a solution to one problem."""

@@ -83,7 +83,7 @@ class VerifierActor:
 
     def _verifier(self, assignment: Assignment) -> Verifier:
         settings, custom_source, _ = assignment
-        key = repr((settings, custom_source))
+        key = repr((settings, custom_source, [each.source for each in settings.rewards]))
         with self._starting:
             if key not in self._verifiers:
                 self._verifiers[key] = Verifier(settings, {}, custom_source)

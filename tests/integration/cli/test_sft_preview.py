@@ -3,15 +3,15 @@
 import re
 
 import pytest
+import ray
 
 from tests.support.runs import jsonl
 
-pytestmark = pytest.mark.ray
 ANSWERS = [f"answer {number} " + "x" * number for number in range(12)]
 
 
 @pytest.fixture
-def printed(local_ray, here, tiny_model, tmp_path):
+def printed(here, tiny_model, tmp_path):
     """What `halo-forge sft train` says of 12 rows, and one without an answer."""
     rows = [
         {"messages": [{"role": "user", "content": "Q"}, {"role": "assistant", "content": answer}]}
@@ -48,6 +48,7 @@ def test_one_batch_and_the_numbers(printed, tiny_model, tmp_path):
     assert "steps          6 of up to 5 rows, 2 epochs" in done.stdout
     assert f"{everything:,}, of which {trainable:,} train" in told["parameters"]
     assert not (tmp_path / "out").exists()
+    assert "Ray" not in done.stderr and not ray.is_initialized()
 
 
 def test_a_warm_up_as_long_as_training_is_refused_with_the_numbers(printed):

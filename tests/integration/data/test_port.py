@@ -245,3 +245,18 @@ def test_new_inputs_keep_equal_lengths_and_an_index_within_its_list(tmp_path):
     [problem] = read_problems(str(output))
     inputs = [call.arguments for call in problem.calls()]
     assert len(inputs) == 20 and all(k <= len(a) == len(b) for a, b, k in inputs)
+
+
+def test_it_reads_what_prepare_reads(tmp_path):
+    asserts = ["assert total([1, 2], 2) == 3", "assert total([5, 1], 1) == 5"]
+    task = {"text": "Add them.", "code": TOTAL, "test_setup_code": "", "test_list": asserts}
+    rows = [task | {"task_id": number, "challenge_test_list": []} for number in (11, 601)]
+    copy = jsonl(tmp_path / "train.jsonl", rows)
+    output = tmp_path / "go.jsonl"
+    command = ["data", "port", "mbpp", "--from", str(copy), "--to", "go", "--output", str(output)]
+    for _ in range(2):  # It may replace its own output.
+        CliRunner().invoke(cli, command, catch_exceptions=False)
+    assert [row["problem_id"] for row in rows_in(output)] == ["mbpp/601/go"], "11 is a test task"
+    own = jsonl(tmp_path / "own.jsonl", [{"q": "Add them.", "mine": TOTAL, "test_list": asserts}])
+    found, _ = port(own, "--to", "go", "--map", "prompt=q", "--map", "reference=mine")
+    assert found["ports"] == {"go": 1}

@@ -47,7 +47,7 @@ def judged(problem, index, outcome, text=READS, end="stop", raw=None, toolchain=
         "trivial": None,
         "custom_reward": None,
         "result_hash": None,
-        **dict.fromkeys(("fixed_code", "failed_test", "test_result", "cause")),
+        **dict.fromkeys(("fixed_code", "failed_test", "test_result", "cause", "scores")),
         "patch": None,
     }
     return Judged({**identity, **drawn, **told}, {**identity, **verdict})

@@ -386,7 +386,7 @@ def test_the_last_line_says_whether_it_fits(memory, code, last):
     [("seed=0", None, 2), ("seed=0", "1", 1), ("seed=0", "", 0), ("plan.gpus_per_node=0", None, 0)],
 )
 def test_it_uses_the_gpus_of_this_machine(assignment, visible, gpus, monkeypatch):
-    monkeypatch.setattr("haloforge.runtime.memory.gpu_sizes", lambda: [24.0, 24.0])
+    monkeypatch.setattr("haloforge.runtime.nvidia_driver.gpu_sizes", lambda: [24.0, 24.0])
     runner = CliRunner(env={"CUDA_VISIBLE_DEVICES": visible})
     text = runner.invoke(plan_command, ["--set", assignment]).stdout
     assert (SEVEN in text) == (f"Using this machine's {gpus} GPU" in text) == bool(gpus)

@@ -244,3 +244,5 @@ BenchmarkSettings.extra_prompts: []
 VerifySettings.compiler_fixes: false
 ServeSettings.allow_anonymous: false
 RaftSettings.allow_weak_tests: false
+VerifySettings.rewards: []
+RaftSettings.with_changes: false
