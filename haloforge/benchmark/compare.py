@@ -217,7 +217,9 @@ def protocol_of(result: Result) -> str | None:
 def _condition(conditions: Mapping[str, Any], key: str) -> str:
     name = "system prompt" if key == "system" else key.replace("_", " ")
     value = conditions.get(key)
-    return f"no {name}" if value is None else f"{name} {value!r}"
+    if value is None:
+        return f"no {name}"
+    return f"{name} {value!r}" if key == "system" else f"{name} {value}"
 
 
 def _conditions(result: Result) -> dict[str, Any]:

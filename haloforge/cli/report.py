@@ -10,13 +10,13 @@ from haloforge.errors import InputError
 
 
 @click.command("report")
-@click.argument("runs", metavar="RUN...", nargs=-1, required=True, type=LOCAL)
+@click.argument("run", nargs=-1, required=True, type=LOCAL)
 @click.option(
     "--output", type=FILE, help="The page to write for several runs.  [default: comparison.html]"
 )
 @json_option
 @fresh_option
-def report_command(runs: tuple[Path, ...], output: Path | None, as_json: bool, fresh: bool) -> None:
+def report_command(run: tuple[Path, ...], output: Path | None, as_json: bool, fresh: bool) -> None:
     """Rebuilds RUN/report.html from the files of a run, and prints its path.
 
     RUN is the output folder of a pipeline, RAFT, SFT or a benchmark. The run need not be finished.
@@ -27,12 +27,15 @@ def report_command(runs: tuple[Path, ...], output: Path | None, as_json: bool, f
         halo-forge report runs/first
         halo-forge report models/raft models/raft-faster
     """
-    if len(runs) > 1:
-        _compare(runs, output or Path("comparison.html"), as_json, fresh)
-        return
-    if output:
+    if len(run) > 1:
+        _compare(run, output or Path("comparison.html"), as_json, fresh)
+    elif output:
         raise click.UsageError("--output needs several runs; one run's page is RUN/report.html")
-    [run] = runs
+    else:
+        _rebuild(run[0], as_json, fresh)
+
+
+def _rebuild(run: Path, as_json: bool, fresh: bool) -> None:
     if not run.is_dir():
         raise InputError(f"{run}: not a folder; expected the output folder of a run")
     # Announce the work before the slow import, unless the folder has no JSON file and so is no run.

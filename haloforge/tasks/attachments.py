@@ -70,6 +70,12 @@ _DATABASE_FILE = re.compile(r"(?i)\.(?:sqlite3?|db3?|sql)\Z")
 _ASK_FOR_FILES = "Answer with these files, each in a code block after a line with its path: "
 
 
+def has_foreign_tests(row: Mapping[str, Any]) -> bool:
+    """Returns whether a row has test code, and a language in which that cannot be Python."""
+    language = language_of(str(row.get("language") or "")) or "python"
+    return bool(row.get("test_code")) and language not in ("python", "sql")
+
+
 def implied_judge(row: Mapping[str, Any]) -> str | None:
     """Returns the judge that a row names. If it names none, returns `calls`, `patch`, `project`,
     `program` or `sql` if the row has that judge's fields, and otherwise None."""
@@ -83,8 +89,7 @@ def implied_judge(row: Mapping[str, Any]) -> str | None:
     has_files = row.get("test_code") and isinstance(row.get("files"), dict) and row["files"]
     if row.get("test_command") or row.get("solution_files") or has_files:
         return "project"
-    language = language_of(str(row.get("language") or "")) or "python"
-    if row.get("test_code") and language not in ("python", "sql"):
+    if has_foreign_tests(row):
         return "program"
     has_tests = row.get("tests") or row.get("test_code")
     is_sql = str(row.get("language") or "sql").lower() in ("sql", "sqlite")

@@ -16,6 +16,7 @@ from typing import Any
 
 from haloforge.languages.python_parser import describe_parse_error, parse_module
 from haloforge.schema import UNPARSED
+from haloforge.tasks.attachments import has_foreign_tests
 from haloforge.tasks.name_usage import Usage, passes_only_none
 from haloforge.verify.extraction.extract import names_called
 from haloforge.verify.extraction.statements import names_of
@@ -114,7 +115,7 @@ def with_names_shown(fields: dict[str, Any]) -> dict[str, Any]:
     test_code = fields.get("test_code")
     entry_point = fields.get("entry_point")
     prompt = fields.get("prompt")
-    judge = fields.get("judge", "function")
+    judge = fields.get("judge") or ("program" if has_foreign_tests(fields) else "function")
     if not isinstance(test_code, str) or not isinstance(entry_point, str | None):
         return fields
     # A problem's judge is its way of testing. Only Python test code is searched for names.

@@ -165,7 +165,8 @@ def _measure(
     config: PretrainedConfig, adapter_path: Path | None, settings: TrainSettings
 ) -> ModelSize:
     """Builds the model on PyTorch's meta device, which allocates nothing, and reads its size."""
-    with torch.device("meta"):
+    # This runs in the user's process, and PEFT uses names that Transformers has deprecated.
+    with torch.device("meta"), warnings.catch_warnings(action="ignore", category=FutureWarning):
         base = AutoModelForCausalLM.from_config(config)
         if not settings.use_lora:
             model = base

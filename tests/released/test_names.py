@@ -22,16 +22,22 @@ RELEASED = {
 }
 
 
-@pytest.mark.parametrize("module", RELEASED)
+NEWER = {"haloforge": "validate split pipeline compare export session"}
+DOCUMENTED = {
+    module: {*names.split(), *NEWER.get(module, "").split()} for module, names in RELEASED.items()
+}
+
+
+@pytest.mark.parametrize("module", DOCUMENTED)
 def test_a_documented_name_can_be_imported(module):
     if module == "haloforge.rewards.verifiers":
         pytest.importorskip("verifiers")
     imported = import_module(module)
-    assert [name for name in RELEASED[module].split() if not hasattr(imported, name)] == []
+    assert [name for name in DOCUMENTED[module] if not hasattr(imported, name)] == []
 
 
 def test_the_manual_lists_these_names():
     rows = re.findall(
         r"(?m)^\| `(haloforge[\w.]*)` \| (.*) \|$", (ROOT / "docs/python.md").read_text()
     )
-    assert {module: " ".join(re.findall(r"\w+", names)) for module, names in rows} == RELEASED
+    assert {module: set(re.findall(r"\w+", names)) for module, names in rows} == DOCUMENTED

@@ -109,7 +109,7 @@ def test_selection_gives_what_it_gave_from_verdicts_without_a_hash(run):
     chosen = select(run, 1, problems, settings.raft, settings.verify, settings.seed, objective)
     summary = json.loads(json.dumps(chosen.summary()))
     added_since = {"pass_rate", "taught", "training_reward", "has_tests"}
-    added_since |= {"skipped_rows", "skipped_tokens"}
+    added_since |= {"skipped_rows", "skipped_tokens", "scores"}
     assert summary.keys() - record["selection"].keys() == added_since
     assert summary["health"].pop("truncated") == 0
     assert {name: summary[name] for name in record["selection"]} == record["selection"]

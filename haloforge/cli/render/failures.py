@@ -9,7 +9,7 @@ from haloforge.benchmark.error_changes import error_counts
 from haloforge.benchmark.parts import parts
 from haloforge.benchmark.results import Result
 from haloforge.benchmark.summary import signed
-from haloforge.console.sanitize import clipped
+from haloforge.console.sanitize import clipped, visible
 from haloforge.store.remote import displayed_location
 
 Rows = list[list[str]]
@@ -53,5 +53,5 @@ def examples_line(results: Mapping[str, Result], folders: Mapping[str, Path]) ->
         folder = folders[max(first.samples, key=first.samples.__getitem__)]
         link = f"http://127.0.0.1:8400/?{urlencode({'error': first.group})}"
         command = f"halo-forge view {quote(displayed_location(folder))}"
-        return f"Examples of a group: `{command}`, then {link}"
+        return visible(f"Examples of a group: `{command}`, then {link}")
     return ""

@@ -51,7 +51,7 @@ class Engines:
         self._pool: EnginePool | None = None
         self._swaps = SwapChooser()
         self._expected_rank = 0
-        self._started_with: dict[str, Any] = {}
+        self._started_with: dict[str, Any] | None = None
 
     @property
     def have_run(self) -> bool:
@@ -69,7 +69,7 @@ class Engines:
         """Returns the engines, ready to sample from `policy`. They are started if none are running,
         and restarted if the running engines cannot load `policy`."""
         self._room.follow_nodes()
-        if self._pool is not None and self._started_with != self._engine_settings():
+        if self._started_with not in (None, self._engine_settings()):
             self._report.say("engines: restarting, because their settings have changed")
             self.release()
         if self._pool is not None and not self._covers(self._pool.spec, policy):
@@ -100,7 +100,7 @@ class Engines:
 
     def release(self) -> None:
         pool = self._pool
-        self._pool = None
+        self._pool = self._started_with = None
         self._observer.engines(None)
         if pool is not None:
             pool.stop()

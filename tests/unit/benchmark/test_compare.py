@@ -88,12 +88,12 @@ def test_what_was_measured_otherwise_is_named():
     found = compare({"a": first, "b": second})
     assert found.warnings == [
         "b: INCOMPLETE, 2 samples lost to infrastructure errors",
-        "b: samples is 4, but a was measured with 2",
-        "b: prompt style is base, but a was measured with None",
-        "b: temperature is 0.2, but a was measured with 0.7",
-        "b: sandbox tier is rlimits, but a was measured with bubblewrap",
-        "b: toolchains is gcc 13, but a was measured with gcc 12",
-        "b: run wall s is 9.0, but a was measured with 5.0",
+        "b was measured with samples 4, but a with samples 2",
+        "b was measured with prompt style base, but a with no prompt style",
+        "b was measured with temperature 0.2, but a with temperature 0.7",
+        "b was measured with sandbox tier rlimits, but a with sandbox tier bubblewrap",
+        "b was measured with toolchains gcc 13, but a with toolchains gcc 12",
+        "b was measured with run wall s 9.0, but a with run wall s 5.0",
     ]
     for text in (comparison_table(found), comparison_markdown(found)):
         assert all(f"warning: {line}" in text for line in found.warnings)

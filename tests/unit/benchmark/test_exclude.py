@@ -84,7 +84,7 @@ def test_the_number_is_printed_and_kept(tmp_path, capsys):
     assert json.loads((tmp_path / "run" / "run.json").read_text())["excluded"] == 2
     assert "raft: 2 problems left out" in " ".join(capsys.readouterr().err.split())
     session = FakeSession(settings(tmp_path))
-    with pytest.raises(InputError, match="excluded: was 2, is now not set"):
+    with pytest.raises(InputError, match=r"raft\.prompts: 2 problems added"):
         RunContext.open(session, POLICY, tmp_path / "run", fresh=False)
     measured = passing([2], 2)
     told = measured.settings.model_copy(update={"excluded": 2})

@@ -102,7 +102,7 @@ def test_the_function_starts_engines_with_that_room(tmp_path, monkeypatch):
         raise InputError(f"room for {settings.rollout.max_model_len} tokens")
 
     rows.write(tmp_path / "test.jsonl", rows.livecodebench("2024-05-01"))
-    monkeypatch.setattr("haloforge.runtime.local_session.Session", session)
+    monkeypatch.setattr("haloforge.runtime.shared_session.Session", session)
     with pytest.raises(InputError, match="room for 8192 tokens"):
         haloforge.benchmark(prompts="suite/livecodebench", data_dir=tmp_path)
 
@@ -230,6 +230,6 @@ def test_a_result_names_its_protocol_and_what_was_done_otherwise():
     assert "overridden: samples 10, not 1, " in results_table({"a": official})
     assert "protocol own" in results_table({"a": stored})
     assert "protocol" not in results_table({"a": first})
-    assert "b: protocol is official, but a was measured with own" in (
+    assert "b was measured with protocol official, but a with protocol own" in (
         compare({"a": stored, "b": official}).warnings
     )

@@ -218,7 +218,7 @@ def test_the_command_measures_several_models_and_compares_them(tmp_path, samplin
     session = sampling.session
     session.policy = policy
     monkeypatch.setattr(
-        "haloforge.runtime.local_session.Session", lambda _, trains: nullcontext(session)
+        "haloforge.runtime.shared_session.Session", lambda _, trains: nullcontext(session)
     )
     monkeypatch.setattr("haloforge.stages.data_lengths.prompt_lengths", lambda *_: {"p": 10})
     monkeypatch.setattr("haloforge.stages.lengths.max_positions", lambda policy: 2048)

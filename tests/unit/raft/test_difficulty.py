@@ -105,7 +105,7 @@ def test_a_curriculum_that_leaves_nothing_is_refused():
     latest = {"a": rate("a", 1, 10), "b": rate("b", 1, 0)}
     with pytest.raises(
         HaloforgeError,
-        match=r"1 skipped as too easy, 1 as too hard\); start .* --output with other problems",
+        match=r"1 skipped as too easy, 1 as too hard\); add --with-changes and other problems",
     ):
         plan(problems, latest, 2, HISTORICAL)
     none_rest = RaftSettings(curriculum="historical", curriculum_rest=0)

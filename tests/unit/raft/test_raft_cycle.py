@@ -2,6 +2,7 @@
 decide whether it is the same run."""
 
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -132,7 +133,7 @@ def test_a_run_keeps_the_threshold_that_was_the_default_when_it_began(tmp_path):
 )
 def test_what_changes_what_is_trained_on_is_another_run(name, value, tmp_path):
     opened(tmp_path)
-    with pytest.raises(InputError, match=f"{name}: was not set, is now"):
+    with pytest.raises(InputError, match=rf"raft\.{name}: was \w+, is now {re.escape(str(value))}"):
         opened(tmp_path, **{name: value})
 
 

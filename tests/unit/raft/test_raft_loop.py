@@ -176,7 +176,7 @@ def test_too_few_samples_to_learn_from_stop_it_and_are_kept(begun):
         run.go(cycles=2, min_samples=5)
     told = str(caught.value)
     assert told.startswith("raft cycle 1: 4 samples are good enough to learn from, fewer than")
-    assert "lower raft.min_samples, or start again in a new --output" in told and "\n" not in told
+    assert "lower raft.min_samples, or add --with-changes and a higher" in told and "\n" not in told
     assert (run.trained, run.adapters, run.records) == ([], [], [])
     assert len(committed_ids(run.output / "cycle_1")) == len(PROBLEMS) * SAMPLES
     assert len((run.output / "pass_rates.jsonl").read_text().splitlines()) == len(PROBLEMS)

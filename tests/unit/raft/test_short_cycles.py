@@ -214,7 +214,7 @@ def test_a_deleted_optimizer_gets_a_warning(run, capsys):
     run.go(cycles=1, problems_per_cycle=2)
     (CycleFolder(run.output, 1).samples / OPTIMIZER).rmdir()
     run.go(cycles=2, problems_per_cycle=2)
-    assert "was deleted, so the optimizer is reset" in said(capsys)
+    assert "is missing, so the optimizer is reset" in said(capsys)
 
 
 @pytest.mark.parametrize(

@@ -15,7 +15,6 @@ from haloforge.plan.fit import plan
 from haloforge.plan.rates import GpuSpeed
 from haloforge.plan.table import plan_text
 from haloforge.recipes import gpu_proof
-from haloforge.runtime import memory
 from haloforge.stages.preflight import check_pipeline
 from haloforge.store.layout import ACTIVITY, LOGS, STATISTICS
 from tests.support.fakes.stand_in_nvml import make_nvml
@@ -54,7 +53,7 @@ def prove(tmp_path, monkeypatch):
     (stored / LOGS).mkdir()
     rows = [{"stage": "raft", "phase": phase, "at": at, "seconds": 2} for phase, at in phases]
     jsonl(stored / LOGS / ACTIVITY, rows)
-    monkeypatch.setattr(memory, "gpu_sizes", lambda: [80.0])
+    monkeypatch.setattr("haloforge.runtime.nvidia_driver.gpu_sizes", lambda: [80.0])
     monkeypatch.setattr(gpu_proof, "measure_speed", lambda: HALF_AN_H100)
 
     def run(failing=None):

@@ -54,7 +54,7 @@ def began(monkeypatch):
         session.report.running.return_value = nullcontext()
         return nullcontext(session)
 
-    monkeypatch.setattr(module, "Session", session_of)
+    monkeypatch.setattr(module, "open_session", session_of)
     monkeypatch.setattr(module, "check_pipeline", lambda settings, fresh: None)
     monkeypatch.setattr(module, "_check_lengths", lambda session, policy: None)
     monkeypatch.setattr(module, "choose_lengths", lambda session, work: None)

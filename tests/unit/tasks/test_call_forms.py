@@ -150,11 +150,11 @@ def test_a_reward_uses_the_private_tests_beside_a_row_s_tests(shown, private):
     assert all(each in f"{problem.test_code} {problem.tests}" for each in ("4", "987"))
 
 
-def test_tests_in_another_language_are_told_which_judge_to_name():
+def test_tests_in_another_language_mean_the_judge_program():
     row = {"prompt": "Write f.", "language": "rust", "test_code": "#[test]\nfn t() { f(); }"}
+    assert problem_in(row, "row").judge == "program"
     with pytest.raises(InputError, match='read as Python, so add "judge": "program"'):
-        problem_in(row, "row")
-    assert problem_in(row | {"judge": "program"}, "row").judge == "program"
+        problem_in(row | {"judge": "function"}, "row")
 
 
 def test_one_group_of_tests_never_replaces_another():

@@ -103,8 +103,9 @@ def test_one_wrong_letter_in_a_field_is_refused(seed):
     head, (one, two), tail = field[:at], field[at : at + 2], field[at + 2 :]
     for middle in {two, f"{one}q{two}", f"q{two}", two + one} - {one + two}:
         with pytest.raises(InputError, match=f"did you mean '{field}'"):
-            refuse_misspelt([head + middle + tail], Problem.model_fields, "row")
-    refuse_misspelt(["title", "data", "step", "remarks", "test_count"], Problem.model_fields, "row")
+            refuse_misspelt({head + middle + tail: []}, Problem.model_fields, "row")
+    others = dict.fromkeys(["title", "data", "step", "remarks", "test_count"], "")
+    refuse_misspelt(others, Problem.model_fields, "row")
 
 
 def test_tests_are_never_dropped_as_an_unknown_column(file):

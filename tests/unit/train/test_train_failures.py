@@ -75,6 +75,7 @@ def test_rows_that_ray_lost(error, monkeypatch, tmp_path):
     task = SimpleNamespace(remote=lambda *_, **__: ("index", "table"))
     monkeypatch.setattr(ray, "remote", lambda **_: lambda _: task)
     monkeypatch.setattr(ray, "get", fail)
+    monkeypatch.setattr(ray, "is_initialized", lambda: True)
     monkeypatch.setattr(ray, "put", lambda value: value)
     monkeypatch.setattr(examples.chat, "tokenizer_in", lambda folder, template: None)
     monkeypatch.setattr(examples.chat, "trained_end_id", lambda tokenizer, folder: 2)
