@@ -1,7 +1,7 @@
 """What an added reward teaches on the demo's problems. The style is a comment in the first line.
 
 The demo's model writes no comments, so the run starts from SFT on the demo's references, of which
-every sixth has one. RAFT then runs with the reward, and as a control with its weight at 0.
+every fourth has one. GRPO then runs with the reward, and as a control with its weight at 0.
 
 `python -m tests.perf.style_reward FOLDER` prints the held-out scores and their paired differences.
 The same command resumes.
@@ -16,6 +16,16 @@ from haloforge.files.jsonl import write_jsonl
 from haloforge.tasks.problems import read_problems
 
 MEASURES = ("commented_score", "pass@1")
+GRPO = {
+    "objective": "grpo",
+    "cycles": 5,
+    "problems_per_cycle": 16,
+    "samples_per_prompt": 8,
+    "steps_per_cycle": 4,
+    "temperature": 1.0,
+    "reward_threshold": None,
+    "max_per_problem": None,
+}
 
 
 def commented(code):
@@ -28,7 +38,7 @@ def rewards(weight):
 
 def solved_problems():
     for number, problem in enumerate(read_problems("formulas", "python", limit=24)):
-        comment = "" if number % 6 else "# Read the input.\n"
+        comment = "" if number % 4 else "# Read the input.\n"
         row = problem.model_dump(mode="json", exclude_defaults=True)
         yield row | {"reference": comment + problem.reference["python"]}
 
@@ -40,14 +50,12 @@ def main(folder):
     with haloforge.session("recipe/demo", rollout__max_num_seqs=192, rollout__kv_cache_gb=1):
         start = haloforge.sft(data=folder / "sft.jsonl", output=folder / "sft")
         models = {"start": start}
-        for name, weight in (("control", 0), ("rewarded", 1)):
+        for name, weight in (("rewarded", 1), ("control", 0)):
             models[name] = haloforge.raft(
                 checkpoint=start,
                 output=folder / name,
-                cycles=2,
-                samples_per_prompt=8,
-                keep_top_percent=0.5,
                 verify__rewards=rewards(weight),
+                **GRPO,
             )
         results = {
             name: haloforge.benchmark(
