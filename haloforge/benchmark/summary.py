@@ -114,6 +114,20 @@ def falls(results: Mapping[str, Result], compared: Iterable[tuple[str, str]]) ->
     ]
 
 
+def losses_line(by_set: Mapping[str, Mapping[str, Result]]) -> str:
+    """Returns a line that names each checkpoint of a pipeline that is significantly worse than an
+    earlier one, with the set of problems. Returns an empty string if there is none."""
+    losses = []
+    for source, results in by_set.items():
+        for later, earlier in pairs(results):
+            estimates = differences(results[later], results[earlier])
+            measure = _main_measure(estimates)
+            if later != "control" and measure and estimates[measure].high < 0:
+                points = f"{signed(estimates[measure])} points of {measure}"
+                losses.append(f"{later} than {earlier} on {source}, {points}")
+    return f"Significantly worse: {'; '.join(losses)}." if losses else ""
+
+
 def worse_sentence(differences: Estimates) -> str:
     """Returns a sentence if a pipeline's final model is significantly worse than its base model,
     and an empty string otherwise."""

@@ -98,10 +98,12 @@ def _run(settings: "Settings", fresh: bool, as_json: bool) -> None:
     check_pipeline(settings, fresh)
     say_starting(settings)
     with less_garbage_collection():
+        from haloforge.benchmark.summary import losses_line
         from haloforge.cli.render.before_after import before_and_after
         from haloforge.cli.render.runs import best_checkpoint_line
         from haloforge.cli.render.tables import results_table
         from haloforge.cli.render.trees import pipeline_tree
+        from haloforge.console.sanitize import visible
         from haloforge.stages.pipeline import SUMMARY, extra_results, pipeline
         from haloforge.store.remote import run_folder
         from haloforge.tasks.benchmark_problems import problems_to_measure
@@ -117,7 +119,9 @@ def _run(settings: "Settings", fresh: bool, as_json: bool) -> None:
         )
         # Each set of problems in `benchmark.extra_prompts` gets a table of its own.
         extras = extra_results(settings, results)
-        lines = [f"{settings.benchmark.prompts}:"] if extras else []
+        losses = losses_line({settings.benchmark.prompts: results, **extras})
+        lines = [visible(losses), ""] if losses else []
+        lines += [f"{settings.benchmark.prompts}:"] if extras else []
         lines.append(results_table(results))
         for source, extra in extras.items():
             lines += ["", f"{source}:", results_table(extra)]

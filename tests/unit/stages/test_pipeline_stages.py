@@ -8,6 +8,8 @@ from unittest.mock import MagicMock
 import pytest
 
 from haloforge.benchmark.results import RESULTS
+from haloforge.benchmark.summary import losses_line
+from haloforge.cli.pipeline import _run
 from haloforge.cli.render.tables import results_table
 from haloforge.config import load_settings, save_settings
 from haloforge.errors import AllSolvedError, InputError
@@ -133,6 +135,23 @@ def test_every_model_is_measured_on_every_set_and_forgetting_is_named(tmp_path, 
     page = render(run, find_warnings(run))
     assert all(f"<h3>On {source}</h3>" in page for source in EXTRA)
     assert f"starter/validation: {WORSE}" in page
+
+
+def test_a_loss_on_any_set_is_the_first_line(tmp_path, began, monkeypatch, capsys):
+    monkeypatch.setattr("haloforge.cli.render.before_after.before_and_after", lambda *_: "")
+    flags = {"output": str(tmp_path), "benchmark.extra_prompts": EXTRA}
+    _run(load_settings(None, flags), fresh=False, as_json=False)
+    first = capsys.readouterr().out.splitlines()[0]
+    assert first.startswith("Significantly worse: raft than base on starter/validation, -50.0")
+    assert "formulas/test" not in first
+
+
+def test_a_loss_in_sft_is_named_although_raft_makes_up_for_it():
+    right = {"base": 4, "sft": 1, "raft": 4, "control": 0}
+    results = {name: passing([number] * 20, 4, name) for name, number in right.items()}
+    [loss] = losses_line({"mine": results}).split(";")
+    assert loss.startswith("Significantly worse: sft than base on mine, -75.0 [")
+    assert losses_line({"mine": {name: results[name] for name in ("sft", "raft")}}) == ""
 
 
 def test_a_study_pools_every_set(tmp_path, began):
