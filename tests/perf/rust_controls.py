@@ -6,6 +6,24 @@
 `prompts` writes copies of the validation and test problems in DATA whose prompts have Rust hints or
 two solved examples. `compare` adds the given benchmarks to RESULTS/controls.json, and prints how
 far the mean of the seeds in RESULTS is ahead of every control in that file.
+
+More SFT with seeds 0 and 1 is the study's own control. With seed 2 it is the better of 3 and 9 more
+epochs on the validation problems. Self-training uses the best of cycles 3, 6 and 11 on those. Both
+ran in float32. The examples, the hints and self-training's settings are not tuned.
+
+    halo-forge benchmark run --config recipe/rust --prompts data/rust/test-examples.jsonl \\
+        --model granite-350m --model study/seed_0/sft --output examples  # and test-hints.jsonl
+    halo-forge sft train --config recipe/rust --model study/seed_2/sft --epochs 3 \\
+        --set seed=1002 --output more
+    halo-forge raft train --config recipe/rust --checkpoint study/seed_0/sft --output self \\
+        --samples-per-prompt 1 --epochs 1 --temperature 0.3 --set verify.compiler_fixes=false \\
+        --set verify.verifier=tests/perf/accept_all.py:AcceptAll --set raft.eval_prompts=null \\
+        --set raft.eval_every=1 --set raft.keep_adapters=11
+    halo-forge benchmark run --config recipe/rust --model self/cycle_3_final --model more \\
+        --output others
+    python -m tests.perf.rust_controls compare study/results base=examples/granite-350m \\
+        SFT=examples/final_model more0=study/seed_0/benchmark/control \\
+        more1=study/seed_1/benchmark/control more2=others/final_model self=others/cycle_3_final
 """
 
 import json
