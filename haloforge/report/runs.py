@@ -145,7 +145,7 @@ def _differing_settings(runs: Mapping[str, Path]) -> dict[str, dict[str, Any]]:
     # A run stores the settings of the other stages too, although they had no effect on it.
     stages = {"sft", "raft", "benchmark"} if folders.items().isdisjoint(runs.items()) else kinds
     unused = (*_UNCOMPARED, *(f"{stage}." for stage in {"sft", "raft", "benchmark"} - stages))
-    return {
+    differing = {
         key: {name: each[key] for name, each in settings.items()}
         for key in first
         # A setting that an older run lacks is not a difference.
@@ -153,6 +153,23 @@ def _differing_settings(runs: Mapping[str, Path]) -> dict[str, dict[str, Any]]:
         and any(other[key] != first[key] for other in others)
         and not key.startswith(unused)
     }
+    rewards = differing.pop("verify.rewards", {})
+    return differing | _differing_reward_fields(rewards)
+
+
+def _differing_reward_fields(
+    rewards: Mapping[str, Sequence[Mapping[str, Any]]],
+) -> dict[str, dict[str, Any]]:
+    """Splits the runs' lists of added rewards into settings such as `verify.rewards.0.weight`."""
+    fields: dict[str, dict[str, Any]] = {}
+    for run, listed in rewards.items():
+        for number, reward in enumerate(listed):
+            for field, value in reward.items():
+                by_run = fields.setdefault(
+                    f"verify.rewards.{number}.{field}", dict.fromkeys(rewards)
+                )
+                by_run[run] = None if value == "" else value
+    return {key: by_run for key, by_run in fields.items() if len({*by_run.values()}) > 1}
 
 
 def _curves(runs: Mapping[str, Run]) -> dict[str, Curve]:
