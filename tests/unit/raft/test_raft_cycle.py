@@ -133,7 +133,8 @@ def test_a_run_keeps_the_threshold_that_was_the_default_when_it_began(tmp_path):
 )
 def test_what_changes_what_is_trained_on_is_another_run(name, value, tmp_path):
     opened(tmp_path)
-    with pytest.raises(InputError, match=rf"raft\.{name}: was \w+, is now {re.escape(str(value))}"):
+    change = rf"raft\.{name}: was (not set|\w+), is now {re.escape(str(value))}"
+    with pytest.raises(InputError, match=change):
         opened(tmp_path, **{name: value})
 
 

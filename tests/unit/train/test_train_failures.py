@@ -81,4 +81,5 @@ def test_rows_that_ray_lost(error, monkeypatch, tmp_path):
     monkeypatch.setattr(examples.chat, "trained_end_id", lambda tokenizer, folder: 2)
     with pytest.raises(InfraError, match=r"rows to train on could not be tokenized \(") as caught:
         examples.encode_rows([{"messages": []}] * 1001, tmp_path, 64)  # which tasks encode
+    monkeypatch.undo()  # Or the check for a Ray that was left running would see the pretend one.
     assert "\n" not in str(caught.value)
