@@ -258,5 +258,6 @@ def test_it_reads_what_prepare_reads(tmp_path):
         CliRunner().invoke(cli, command, catch_exceptions=False)
     assert [row["problem_id"] for row in rows_in(output)] == ["mbpp/601/go"], "11 is a test task"
     own = jsonl(tmp_path / "own.jsonl", [{"q": "Add them.", "mine": TOTAL, "test_list": asserts}])
-    found, _ = port(own, "--to", "go", "--map", "prompt=q", "--map", "reference=mine")
+    fields = ("--map=prompt=q", "--map=reference=mine", "--map=tests=test_list")
+    found, _ = port(own, "--to", "go", *fields)
     assert found["ports"] == {"go": 1}
