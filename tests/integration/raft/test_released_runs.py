@@ -178,10 +178,26 @@ def test_a_pipeline_of_the_sixth_release_resumes(tmp_path, here):
     assert [*json.loads((run / "summary.json").read_text())["samples"]] == ["base", "sft", "raft"]
 
 
-def test_a_run_with_changed_problems_goes_on_by_the_command_that_its_refusal_names(tmp_path, here):
+def test_a_run_with_fewer_problems_goes_on_by_the_flags_that_its_refusal_names(tmp_path, here):
     run = restore("c55f45b6", tmp_path) / "batches"
+    before = digests(run / "cycle_1_final")
     source = tmp_path / "batches.jsonl"
     source.write_text("".join(source.read_text().splitlines(keepends=True)[1:]))
+    refused = here(*raft_command(tmp_path, "batches", 1))
+    assert refused.returncode == 2
+    assert "1 problem left out); add --with-changes and --cycles 2 or more" in refused.stderr
+    done = here(*raft_command(tmp_path, "batches", 2), "--with-changes")
+    assert done.returncode == 0, done.stderr
+    assert digests(run / "cycle_1_final") == before and (run / "cycle_2_final").is_dir()
+
+
+def test_a_run_with_a_changed_prompt_goes_on_by_the_command_that_its_refusal_names(tmp_path, here):
+    run = restore("c55f45b6", tmp_path) / "batches"
+    source = tmp_path / "batches.jsonl"
+    first, *others = map(json.loads, source.read_text().splitlines())
+    stored_id = pq.read_table(run / "problems.parquet")["problem_id"][0].as_py()
+    rows = [first | {"problem_id": stored_id, "prompt": "Print 2, please."}, *others]
+    source.write_text("".join(json.dumps(row) + "\n" for row in rows))
     command = raft_command(tmp_path, "batches", 1)
     refused = here(*command)
     assert refused.returncode == 2
